@@ -21,13 +21,10 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         RangeResult result;
         try
         {
-            result = await (
-                request.Serializable
-                    ? ReadHereAsync((store, query), static (read, consistency) =>
-                        read.store.RangeAsync(read.query, consistency, CancellationToken.None)
-                    )
-                    : store.RangeAsync(query, ReadConsistency.Linearizable, CancellationToken.None)
-            ).ConfigureAwait(false);
+            result = await ReadAsync(request.Serializable, (store, query), static (read, consistency) =>
+                    read.store.RangeAsync(read.query, consistency, CancellationToken.None)
+                )
+                .ConfigureAwait(false);
         }
         catch (AnswerTooLargeException large)
         {
@@ -70,13 +67,11 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         TransactionResult result;
         try
         {
-            result = await (
-                RequestTranslation.IsSerializable(request)
-                    ? ReadHereAsync((store, transaction), static (read, consistency) =>
-                        read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
-                    )
-                    : store.TransactAsync(transaction, ReadConsistency.Linearizable, CancellationToken.None)
-            ).ConfigureAwait(false);
+            bool isSerializable = RequestTranslation.IsSerializable(request);
+            result = await ReadAsync(isSerializable, (store, transaction), static (read, consistency) =>
+                    read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
+                )
+                .ConfigureAwait(false);
         }
         catch (AnswerTooLargeException large)
         {
@@ -151,6 +146,12 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
             throw EtcdError.Refused(LoomErrorCode.RequestTooLarge);
         }
     }
+
+    private static ValueTask<TResult> ReadAsync<TRead, TResult>(
+        bool isSerializable,
+        TRead read,
+        Func<TRead, ReadConsistency, ValueTask<TResult>> run
+    ) => isSerializable ? ReadHereAsync(read, run) : run(read, ReadConsistency.Linearizable);
 
     /// <summary>
     /// A serializable read may ask for a revision that is not applied here yet. Another member may have given it to the
