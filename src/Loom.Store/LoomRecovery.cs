@@ -32,6 +32,7 @@ public static class LoomRecovery
                 Member = raft.MemberId,
                 ClusterId = raft.ClusterId,
                 Token = raft.Token,
+                Starts = raft.Starts,
                 Written = LastWrite(directory.Path),
                 Problem = raft.Faults.Count == 0 ? null : string.Join(" ", raft.Faults.Select(fault => fault.Message)),
             };

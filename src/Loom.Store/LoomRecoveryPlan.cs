@@ -7,6 +7,12 @@ namespace Loom.Store;
 public sealed record LoomRecoveryPlan
 {
     /// <summary>
+    /// The directories in the order in which they were given. One that another shows to be an old copy has a
+    /// <see cref="LoomSurvivor.Problem"/> here.
+    /// </summary>
+    public IReadOnlyList<LoomSurvivor> Survivors { get; init; } = [];
+
+    /// <summary>
     /// The directory that holds most, as an election would decide: by the term of the last entry, then by its index.
     /// Null: none may be chosen.
     /// </summary>
@@ -61,9 +67,10 @@ public sealed record LoomRecoveryPlan
         ArgumentNullException.ThrowIfNull(survivors);
         RequireOneCluster(survivors);
         bool accepts = !string.IsNullOrWhiteSpace(acceptRisk);
+        LoomSurvivor[] compared = OldCopies.Mark(survivors);
         LoomSurvivor[] ranked =
         [
-            .. survivors
+            .. compared
                 .Where(one => one.HasState)
                 .OrderByDescending(one => one.LastTerm)
                 .ThenByDescending(one => one.LastIndex)
@@ -72,7 +79,12 @@ public sealed record LoomRecoveryPlan
         LoomSurvivor? best = ranked.FirstOrDefault(one => accepts || one.Problem is null);
         if (best is null)
         {
-            return new LoomRecoveryPlan { PassedOver = ranked, Obstacle = LoomRecoveryObstacle.NoDirectory };
+            return new LoomRecoveryPlan
+            {
+                Survivors = compared,
+                PassedOver = ranked,
+                Obstacle = LoomRecoveryObstacle.NoDirectory,
+            };
         }
 
         SurvivingVoters voters = new(best, ranked);
@@ -82,6 +94,7 @@ public sealed record LoomRecoveryPlan
         bool hasQuorum = voters.HaveQuorum;
         return new LoomRecoveryPlan
         {
+            Survivors = compared,
             Best = best,
             PassedOver = [.. ranked.TakeWhile(one => one != best)],
             Missing = missing,

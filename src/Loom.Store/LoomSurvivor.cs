@@ -57,6 +57,9 @@ public sealed record LoomSurvivor
     /// <summary>Epoch of the state (<see cref="LoomStatus.Epoch"/>).</summary>
     public long Epoch { get; init; }
 
+    /// <summary>The starts that it remembers; null: they are not known.</summary>
+    public RaftStartsReport? Starts { get; init; }
+
     /// <summary>Why the directory is not chosen unless the operator accepts that; null: it is in order.</summary>
     public string? Problem { get; init; }
 

@@ -242,6 +242,36 @@ internal sealed class LoomRecoveryTests
         Assert.That((three.MayLose, three.HasQuorum), Is.EqualTo((false, true)));
     }
 
+    /// <summary>The directory of a was started three times, by the processes 11, 12 and 13. Member b has met one start.</summary>
+    [TestCase(3, 13UL, false)]
+    [TestCase(2, 12UL, false)]
+    [TestCase(4, 14UL, true)]
+    [TestCase(3, 99UL, true)]
+    [TestCase(2, 99UL, true)]
+    public void A_directory_that_lacks_a_start_of_its_member_is_no_witness(int number, ulong process, bool isOld)
+    {
+        LoomSurvivor a = Started("a");
+        LoomSurvivor b = Started("b", a.Starts!.Last with { Number = number, Process = process });
+        LoomRecoveryPlan plan = LoomRecoveryPlan.Of([a, b], lost: ["c", "d"]);
+        Assert.That((plan.MayLose, plan.Open.Contains("a")), Is.EqualTo((isOld, isOld)));
+    }
+
+    [Test]
+    public void A_copy_is_no_witness_beside_a_damaged_directory_of_its_member_that_holds_more()
+    {
+        LoomSurvivor damaged = Of("a") with { LastIndex = 200, Problem = "damaged" };
+        LoomRecoveryPlan plan = LoomRecoveryPlan.Of([Of("a"), damaged, Of("b")], lost: ["c", "d"]);
+        Assert.That((plan.MayLose, plan.Obstacle), Is.EqualTo((true, LoomRecoveryObstacle.OpenVoters)));
+    }
+
+    [Test]
+    public void A_directory_that_came_too_late_for_its_place_is_no_witness()
+    {
+        RaftStartsReport starts = Started("a").Starts!;
+        LoomSurvivor late = Of("a") with { Starts = starts with { Last = starts.Last with { Incarnation = 2 } } };
+        Assert.That(LoomRecoveryPlan.Of([late, Of("b")]).MayLose);
+    }
+
     /// <summary>Each of two survivors that is looked at alone is the best: that must show.</summary>
     [Test]
     public void Voters_that_no_directory_speaks_for_are_named()
@@ -304,7 +334,7 @@ internal sealed class LoomRecoveryTests
         }
 
         LoomSurvivor one = LoomRecovery.Examine(data);
-        LoomSurvivor member = one with { Configuration = Among("abc", "abc", one.Member) };
+        LoomSurvivor member = one with { Configuration = Among("abc", "abc", one.Member), Starts = null };
         foreach (
             (LoomRecoveryPlan plan, string why) in ((LoomRecoveryPlan, string)[])
                 [
@@ -389,6 +419,26 @@ internal sealed class LoomRecoveryTests
             CommittedRevision = 95,
             Configuration = Among("abcd", "abcd"),
         };
+
+    private static LoomSurvivor Started(string name, params RaftStart[] met)
+    {
+        RaftStart last = new()
+        {
+            Member = IdOf(name[0]),
+            Incarnation = 1,
+            Number = 3,
+            Process = 13,
+        };
+        return Of(name) with
+        {
+            Starts = new RaftStartsReport
+            {
+                Last = last,
+                Earlier = [12, 11],
+                Met = met,
+            },
+        };
+    }
 
     private static Configuration Among(string members, string voters, MemberId first = default) =>
         new(

@@ -1,4 +1,5 @@
 using Loom.Raft.Log;
+using Loom.Raft.Model;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;
@@ -54,18 +55,41 @@ internal sealed class DirectoryExamination
         {
             return;
         }
-        Guard(() => StartCounter.Read(files, path, identity));
-        Guard(ReadPeers);
+        PeerMemory peers = new();
+        Guard(() => peers = ReadPeers());
+        Guard(() => ReadStarts(identity, peers));
+    }
+
+    private void ReadStarts(MemberIdentity identity, PeerMemory peers)
+    {
+        (StartCount count, ulong process) = StartCounter.Read(files, path, identity);
+        RaftStart last = new()
+        {
+            Member = identity.Id,
+            Incarnation = identity.Incarnation,
+            Number = (long)count.Starts,
+            Process = process,
+        };
+        report = report with
+        {
+            Starts = new RaftStartsReport
+            {
+                Last = last,
+                Earlier = count.Earlier,
+                Met = [.. peers.Met],
+            },
+        };
     }
 
     /// <summary>A start does without it, and only notices less.</summary>
-    private void ReadPeers()
+    private PeerMemory ReadPeers()
     {
-        _ = PeerMemory.Read(files, path, out string? trouble);
+        PeerMemory peers = PeerMemory.Read(files, path, out string? trouble);
         if (trouble is not null)
         {
             report = report with { Dispensable = [trouble] };
         }
+        return peers;
     }
 
     private void ReadRestored(MemberIdentity identity)

@@ -29,6 +29,16 @@ internal sealed class PeerMemory
     private readonly SortedDictionary<MemberId, Remembered> peers = [];
     private bool isUnwritten;
 
+    /// <summary>The last start that was met of each peer.</summary>
+    public IEnumerable<RaftStart> Met =>
+        peers.Select(peer => new RaftStart
+        {
+            Member = peer.Key,
+            Incarnation = peer.Value.Incarnation,
+            Number = (long)peer.Value.Starts,
+            Process = peer.Value.Process,
+        });
+
     /// <summary>Why a formed peer must have forgotten something, in words, or null.</summary>
     public string? Judge(PeerHello theirs)
     {

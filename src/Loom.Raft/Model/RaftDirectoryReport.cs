@@ -31,6 +31,9 @@ public sealed record RaftDirectoryReport
     /// <summary>The log; null: there is none yet, or it is damaged.</summary>
     public RaftLogReport? Log { get; init; }
 
+    /// <summary>The starts that it remembers; null: they are not known.</summary>
+    public RaftStartsReport? Starts { get; init; }
+
     /// <summary>
     /// What is damaged or does not belong together, each with the file, the offset and the remedy. With any of them no
     /// member starts from this directory.

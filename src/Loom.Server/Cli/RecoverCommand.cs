@@ -71,7 +71,7 @@ internal sealed class RecoverCommand
     {
         string[] paths = parsed.GetValue(sources)!;
         string[] directories = [.. paths.Where(Directory.Exists)];
-        List<LoomSurvivor> survivors = await LocalFiles
+        List<LoomSurvivor> examined = await LocalFiles
             .RunAsync(() => Read(directories, paths.Except(directories), session.CancellationToken))
             .ConfigureAwait(false);
         string[] gone = parsed
@@ -79,8 +79,9 @@ internal sealed class RecoverCommand
             ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             ?? [];
         LoomRecoveryPlan plan = await LocalFiles
-            .RunAsync(() => LoomRecoveryPlan.Of(survivors, gone, parsed.GetValue(acceptRisk)))
+            .RunAsync(() => LoomRecoveryPlan.Of(examined, gone, parsed.GetValue(acceptRisk)))
             .ConfigureAwait(false);
+        List<LoomSurvivor> survivors = [.. plan.Survivors];
         RecoverSteps steps = new(
             survivors,
             plan,

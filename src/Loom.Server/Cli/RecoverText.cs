@@ -11,6 +11,10 @@ namespace Loom.Server.Cli;
 /// </summary>
 internal static class RecoverText
 {
+    /// <summary>A copy from its member's last run looks like the directory of a member that was cut off.</summary>
+    private const string NoCopies =
+        "one of these directories is an earlier copy, such as a disk snapshot. Not every copy is noticed: leave it out";
+
     public static void Write(DataWriter data, IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan)
     {
         if (data.IsJson)
@@ -109,6 +113,7 @@ internal static class RecoverText
                 "quorum",
                 $"{Sound(survivors)} can go on alone. Start them with these directories: nothing is lost"
             );
+            data.Fact("unless", NoCopies);
             return;
         }
 
@@ -132,6 +137,10 @@ internal static class RecoverText
                     $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}"
                 )
             );
+        }
+        else
+        {
+            data.Fact("unless", NoCopies);
         }
 
         if (best.Revision > plan.CommittedRevision)

@@ -151,6 +151,36 @@ internal sealed partial class RecoverCommandTests
         Assert.That(refused.Error, Does.Contain("a quorum of the cluster is left").And.Contain("hint: start them"));
     }
 
+    /// <summary>East1 and west1 acknowledge a write, and are lost. South1 and a backup of east1's disk lack it.</summary>
+    [Test]
+    public async Task An_old_copy_of_a_directory_does_not_prove_that_nothing_is_lost()
+    {
+        using ProcessCluster cluster = await StoppedAsync();
+        string copy = Path.Combine(root, "copy");
+        using (Process copying = Process.Start("cp", ["-r", cluster.DirectoryOf("east1"), copy]))
+        {
+            await copying.WaitForExitAsync();
+        }
+
+        foreach (string name in cluster.Names)
+        {
+            cluster.Serve(name);
+        }
+
+        await cluster.WaitUntilReadyAsync();
+        await new KV.KVClient(cluster.Channel("south1")).PutAsync(Put("kept"));
+        await cluster.KillAsync("south1", "TERM");
+        await new KV.KVClient(cluster.Channel("east1")).PutAsync(Put("lost"));
+        await Task.WhenAll(cluster.KillAsync("east1"), cluster.KillAsync("west1"));
+
+        string report = Path.Combine(root, "south1.json");
+        CommandRun examined = await CommandRun.OfAsync("recover", cluster.DirectoryOf("south1"), "-o", "json");
+        await File.WriteAllTextAsync(report, examined.Output);
+        CommandRun compared = await CommandRun.OfAsync("recover", copy, report, "--lost=west1");
+        Assert.That(compared.Output, Does.Contain("It is an old copy").And.Contain("may be lost\t"));
+        Assert.That(compared.Error, Does.Contain("the data of east1 is not in order"));
+    }
+
     /// <summary>
     /// Each of two survivors is the best where only it is looked at. Where two clusters are made all the same, they can
     /// be told apart.

@@ -1,0 +1,47 @@
+using Loom.Raft;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Finds surviving directories that cannot say what their member has acknowledged (E1, S8). Each of them is in order
+/// when it is looked at alone: only another directory shows it.
+/// </summary>
+internal static class OldCopies
+{
+    /// <summary>The same directories in the same order, and each old copy with a problem.</summary>
+    public static LoomSurvivor[] Mark(IReadOnlyCollection<LoomSurvivor> survivors) =>
+        [
+            .. survivors.Select(one =>
+                one with
+                {
+                    Problem = one.Problem
+                        ?? survivors.Select(other => ProblemOf(one, other)).FirstOrDefault(why => why is not null),
+                }
+            ),
+        ];
+
+    private static string? ProblemOf(LoomSurvivor one, LoomSurvivor other)
+    {
+        string witness = $"{other.Path} on {other.Machine}";
+        return LacksStart(one, other)
+                ? $"It is an old copy, or its report is old: {witness} knows a start of {one.Name} that it lacks."
+            : LacksEntries(one, other)
+                ? $"It is an old copy, or its report is old: {witness} is of the same member, and holds more."
+            : IsNotPinned(one, other)
+                ? $"It has never had a vote: {witness} knows {one.Name} with another data directory."
+            : null;
+    }
+
+    private static bool LacksStart(LoomSurvivor one, LoomSurvivor other) =>
+        one.Starts is { } own && other.Starts is { } known && known.Met.Append(known.Last).Any(own.Lacks);
+
+    private static bool LacksEntries(LoomSurvivor one, LoomSurvivor other) =>
+        one.Member == other.Member && (one.LastTerm, one.LastIndex).CompareTo((other.LastTerm, other.LastIndex)) < 0;
+
+    /// <summary>Two directories came for one place, and both have its id. Only a voter's pin is surely committed.</summary>
+    private static bool IsNotPinned(LoomSurvivor one, LoomSurvivor other) =>
+        one.Starts is { } own
+        && other.KnowsMembers
+        && other.Configuration?.Find(one.Member) is { Role: MemberRole.Voter } voter
+        && voter.Incarnation != own.Last.Incarnation;
+}
