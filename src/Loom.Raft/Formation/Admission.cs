@@ -1,4 +1,5 @@
 using Loom.Raft.DataDirectory;
+using Loom.Raft.Model;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Formation;
@@ -149,7 +150,11 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             );
         }
         Member? named = known.Named(theirs.Name);
-        if (theirs.ConfigurationIndex >= 0 || named is null)
+        if (
+            theirs.ConfigurationIndex >= 0
+            || named is null
+            || !IsOwnId(theirs.From, Self.Token, theirs.Name, theirs.Incarnation)
+        )
         {
             return new Refusal(
                 HelloVerdict.Removed,
@@ -160,6 +165,17 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
         }
         return Running(theirs);
     }
+
+    /// <summary>
+    /// A newcomer is taken in under the id that it brings, so no other directory may ever have had that id. The id of a
+    /// place does not do: another directory may have come for the same place, and voted.
+    /// </summary>
+    public static bool IsOwnId(MemberId id, string token, string name, ulong incarnation) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("E1-id-of-a-place-returns")
+        ||
+#endif
+        id == InitialConfiguration.RejoinIdOf(token, name, incarnation);
 
     /// <summary>Who comes under a member's id.</summary>
     private Refusal? OfIncarnation(Member entry, PeerHello theirs, PeerHello? before)

@@ -56,7 +56,7 @@ public sealed class FeatureLevelTests
         west.IsAllUp = false;
         PeerHello newcomer = south.Formation.Hello(west.Id, LaneKind.Control) with
         {
-            From = new MemberId(77),
+            From = InitialConfiguration.RejoinIdOf("t", "south", 78),
             Incarnation = 78,
             ConfigurationIndex = -1,
             Speaks = Old,

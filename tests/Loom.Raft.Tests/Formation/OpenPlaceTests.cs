@@ -155,6 +155,20 @@ public sealed class OpenPlaceTests
         Assert.That(first.Dial(west).Verdict, Is.EqualTo(HelloVerdict.Accepted));
     }
 
+    /// <summary>The second one was away while the first one was pinned, voted, and was replaced.</summary>
+    [Test]
+    public void A_directory_that_came_too_late_does_not_bring_the_id_of_its_place_back()
+    {
+        FormingMember second = Come(6);
+        Member first = Place with { Incarnation = 5, Role = MemberRole.Voter };
+        east.Adopt(8, With(first));
+        east.Adopt(12, With(first with { Id = new MemberId(0x78), Incarnation = 7 }));
+        HelloVerdict verdict = second.Dial(east).Verdict;
+        Assert.That(east.Formation.Newcomers.Select(m => m.Id), Is.Empty, "the leader would take it in");
+        Assert.That(verdict, Is.EqualTo(HelloVerdict.Removed));
+        Assert.That(second.Formation.Accusation, Does.Contain("out of date"), "it joins again under an id of its own");
+    }
+
     /// <summary>South has not heard of the place yet, and cannot say that the new member was removed.</summary>
     [Test]
     public void A_member_that_is_behind_ends_no_newcomer()

@@ -221,7 +221,12 @@ internal sealed class ClusterChecker(
     public void ObserveNewLife(int number)
     {
         MemberMemory member = members[number];
-        former.TryAdd(member.View.Id, (member.Terms, member.DurableAtEnd, member.View.Datacenter));
+        // A disk that was emptied before it was pinned holds no entry, and leaves its id to the next one (E1).
+        if (member.DurableAtEnd > 0)
+        {
+            former.TryAdd(member.View.Id, (member.Terms, member.DurableAtEnd, member.View.Datacenter));
+        }
+
         members[number] = new MemberMemory(member.View) { Life = member.Life + 1 };
     }
 
@@ -655,14 +660,9 @@ internal sealed class ClusterChecker(
     private int? HolderOf(MemberId voter, long index)
     {
         long term = committed[(int)index].Term;
-        // An id may have had a disk that was emptied before it was pinned. The next one has its place (E1).
-        if (
-            former.TryGetValue(voter, out (List<long> Terms, long Durable, int Datacenter) gone)
-            && gone.Durable >= index
-            && gone.Terms[(int)index] == term
-        )
+        if (former.TryGetValue(voter, out (List<long> Terms, long Durable, int Datacenter) gone))
         {
-            return gone.Datacenter;
+            return gone.Durable >= index && gone.Terms[(int)index] == term ? gone.Datacenter : null;
         }
 
         if (members.Find(m => m.View.Id == voter) is { } member)

@@ -70,22 +70,25 @@ internal sealed class MembershipChecker(Configuration initial)
             }
         }
 
+        CheckPins(next);
         CheckAddresses(next);
         CheckLeavers(before, next);
         gone.UnionWith(
             before
-                .Members.Select(m => m.Id)
-                .Except(next.Configuration.Members.Select(m => m.Id))
-                .Where(id => logOf(id) is not { } log || KnewOfItself(id, log))
+                .Members.Where(m => next.Configuration.Find(m.Id) is null && !MayComeAgain(m, logOf(m.Id)))
+                .Select(m => m.Id)
         );
         committed.Add(next);
     }
 
     /// <summary>
-    /// Who is removed before its log said that it is a member may come again under its id. It never had a vote.
+    /// A newcomer is removed before its log said that it is a member. Its id is made of its directory, so no other one
+    /// can bring it, and that directory holds all that it has promised.
     /// </summary>
-    private bool KnewOfItself(MemberId id, IReadOnlyList<long> log) =>
-        committed.Exists(at => at.Configuration.Find(id) is not null && log.Contains(at.Index));
+    private bool MayComeAgain(Member removed, IReadOnlyList<long>? log) =>
+        removed.Id == InitialConfiguration.RejoinIdOf("simulation", removed.Name, removed.Incarnation)
+        && log is not null
+        && !committed.Exists(at => at.Configuration.Find(removed.Id) is not null && log.Contains(at.Index));
 
     /// <summary>A caller asks for a change.</summary>
     public void Asked(MembershipChange change) =>
@@ -158,6 +161,22 @@ internal sealed class MembershipChecker(Configuration initial)
                 "tolerates-less",
                 $"a change without a reason lowers what may be lost (E7): {Text(before)}, then {Text(after)}"
             );
+        }
+    }
+
+    /// <summary>An id keeps its directory for ever (E1).</summary>
+    private void CheckPins(ConfigurationAt next)
+    {
+        foreach (Member member in next.Configuration.Members)
+        {
+            Member? last = committed.Select(at => at.Configuration.Find(member.Id)).LastOrDefault(m => m is not null);
+            if (last is { Incarnation: not 0 } && last.Incarnation != member.Incarnation)
+            {
+                throw new SimulationFailure(
+                    "id-with-two-disks",
+                    $"{member.Name} ({member.Id}) had the directory {last.Incarnation:x}, and has {member.Incarnation:x} from {next.Index} on (E1)"
+                );
+            }
         }
     }
 

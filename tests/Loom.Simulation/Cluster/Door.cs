@@ -34,6 +34,7 @@ internal static class Door
         }
 
         long claim = sender.Known.ClaimOf(sender.Id);
-        return claim > known.CommittedIndex || (claim < 0 && known.Named(sender.Place.Name) is not null);
+        return claim > known.CommittedIndex
+            || (claim < 0 && known.Named(sender.Place.Name) is not null && sender.HasIdOfItsOwn);
     }
 }

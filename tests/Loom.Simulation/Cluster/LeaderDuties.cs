@@ -58,7 +58,8 @@ internal sealed class LeaderDuties(SimMember member, MemberProcess process)
         && other.HasMoved
         && cluster.AreTogether(other, member)
         && core.Configuration.Find(other.Id) is null
-        && other.Known.ClaimOf(other.Id) < 0;
+        && other.Known.ClaimOf(other.Id) < 0
+        && other.HasIdOfItsOwn;
 
     private Configuration? Promote(ConfigurationAt now, IReadOnlyList<PeerView> peers)
     {

@@ -257,6 +257,15 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
             && cluster.NumberOf(m.Id) == member.Number
         );
 
+    /// <summary>It came for a place that no log has any more, and a former disk has its name. The leader tells it so.</summary>
+    private bool IsItsPlaceGone(Configuration now, SimMember member) =>
+        cluster.Checker.IsSettled
+        && !now.IsJoint
+        && now.Find(member.Id) is null
+        && now.Members.Any(m => m.Name == member.Place.Name)
+        && !member.HasIdOfItsOwn
+        && member.Known.ClaimOf(member.Id) < 0;
+
     /// <summary>The operator: a machine whose place is open, and that still runs with its former disk, gets another.</summary>
     private void Attend()
     {
@@ -272,7 +281,9 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
             }
         }
 
-        foreach (SimMember late in cluster.Members.Where(m => m.IsUp && m.HasLostItsPlace(now)))
+        foreach (
+            SimMember late in cluster.Members.Where(m => m.IsUp && (m.HasLostItsPlace(now) || IsItsPlaceGone(now, m)))
+        )
         {
             late.GiveUpItsPlace();
         }

@@ -398,6 +398,9 @@ internal sealed class SimMember : IMemberView
         IsSpoiled = false;
     }
 
+    /// <summary>Its id is made of this disk's incarnation. Only such a one is taken in as a newcomer (E1).</summary>
+    public bool HasIdOfItsOwn => Admission.IsOwnId(Id, "simulation", Place.Name, DataIncarnation);
+
     /// <summary>Its place has another directory, which came for it before (E1).</summary>
     public bool HasLostItsPlace(Configuration now) =>
         !IsPastTheGate && now.Find(Id) is { Incarnation: not 0 } entry && entry.Incarnation != DataIncarnation;

@@ -34,7 +34,8 @@ internal sealed class SeedTests
             "a member took its own mistyped address, which its log had yet to learn, for an operator's correction"
         ),
         (312828, "the same, where the entry was not committed yet, and no other member found it any more"),
-        (511743, "a new member came again that was removed before it knew that it is one, which is no fault"),
+        (426693, "a removed member was taken in again under the id of its place, which any directory may have"),
+        (511743, "the same, where it had received entries already"),
         (500880, "an open place was taken by one disk, and by the next after that was emptied, which is no fault"),
         (505849, "a leader that did not know whose votes they were gave more votes than there had been"),
     ];
