@@ -52,7 +52,7 @@ internal sealed class CoreState(
     public long LeaderHeardAt { get; set; }
 
     /// <summary>The voters that the leader cannot count on, as it said last (<see cref="MissingVoters"/>).</summary>
-    public ulong Missing { get; set; }
+    public VoterBits Missing { get; set; }
 
     /// <summary>The newest term that is surely flushed: a message of a later one waits for the flush (L8).</summary>
     public long TermOnDisk { get; set; } = hardState.Term;

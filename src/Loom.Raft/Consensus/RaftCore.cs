@@ -140,7 +140,7 @@ internal sealed class RaftCore
     {
         for (int i = 0; i < state.Quorum.Count && !state.Leader.IsNone; i++)
         {
-            if ((state.Missing & (1UL << i)) != 0)
+            if (state.Quorum.IsVoter(i) && state.Missing.Contains(state.Quorum.Ids[i]))
             {
                 into.Add(state.Quorum.Ids[i]);
             }

@@ -309,7 +309,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds)
                 Commit = state.Commit,
                 Round = round,
                 RejectHint = state.Log.Log.DurableIndex,
-                Context = state.Missing,
+                Context = MissingVoters.BitsFor(state, known ? to.Match : 0),
             }
         );
     }

@@ -30,6 +30,20 @@ internal sealed class ConfigurationHistory
     /// <summary>Arithmetic of the configuration in force.</summary>
     public CommitQuorum Quorum { get; private set; }
 
+    /// <summary>The configuration in force at an index; null: it has left the log.</summary>
+    public Configuration? At(long index)
+    {
+        for (int i = all.Count - 1; i >= 0; i--)
+        {
+            if (all[i].Index <= index)
+            {
+                return all[i].Configuration;
+            }
+        }
+
+        return null;
+    }
+
     public void Append(long index, Configuration configuration)
     {
         if (index <= Index)

@@ -17,6 +17,7 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
     {
         asked = state.Quorum.Configuration.IsJoint ? asked : MemberId.None;
         nextAt = asked.IsNone ? state.Now : state.Now + (2 * state.ElectionTimeout);
+        GreetRemoved();
     }
 
     /// <summary>
@@ -32,6 +33,34 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
 
         (asked, nextAt) = (successor.Id, state.Now + (2 * state.ElectionTimeout));
         transfer.Begin(successor.Id);
+    }
+
+    /// <summary>
+    /// A member without a vote is gone with the joint configuration already, so no leader sends it anything. But it may
+    /// have asked for this change, and must ask the new leader for the answer. One heartbeat tells it who that is.
+    /// </summary>
+    private void GreetRemoved()
+    {
+        if (
+            !state.Quorum.Configuration.IsJoint
+            || state.Configurations.At(state.Configurations.Index - 1) is not { } before
+        )
+        {
+            return;
+        }
+
+        foreach (Member removed in before.Members.Where(m => state.Quorum.PositionOf(m.Id) < 0))
+        {
+            state.Send(
+                new Message
+                {
+                    Kind = MessageKind.Heartbeat,
+                    From = state.Self,
+                    To = removed.Id,
+                    Term = state.Term,
+                }
+            );
+        }
     }
 
     /// <summary>

@@ -1,0 +1,58 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Replica;
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Replica;
+
+/// <summary>What members hear whose configuration is not the leader's (E4).</summary>
+internal sealed class ChangingMembersTests
+{
+    /// <summary>The removal moves the dead voter to another position.</summary>
+    [TestCase(MessageKind.Append, TestName = "A follower that lacks the change names the missing voter")]
+    [TestCase(MessageKind.Heartbeat, TestName = "A follower with an older heartbeat names the missing voter")]
+    public void A_follower_names_the_missing_voter(MessageKind lost)
+    {
+        ReplicaCluster cluster = new(7);
+        ReplicaNode leader = cluster.WaitForLeader();
+        cluster.Settle(leader);
+        ReplicaNode[] others = [.. cluster.Nodes.Where(n => n != leader)];
+        (ReplicaNode removed, ReplicaNode follower, ReplicaNode dead) = (others[0], others[1], others[3]);
+        cluster.Kill(dead);
+        cluster.Until(() => Missing(follower).Contains(dead.Id));
+
+        Remove(cluster, leader, removed);
+        cluster.Until(() => leader.Replica.Core.Configuration.IsJoint);
+        cluster.Lose = (_, to, message) => to == follower.Number && message is Message m && m.Kind == lost;
+        cluster.Run(300);
+        Assert.That(leader.Changes.Single().Outcome.Succeeded);
+        Assert.That(Missing(follower), Is.EqualTo(new[] { dead.Id }));
+    }
+
+    [TestCase(5, 0, TestName = "A voter that is removed together with the leader hears that it is done")]
+    [TestCase(4, 1, TestName = "A standby that is removed together with the leader hears that it is done")]
+    public void A_member_that_is_removed_together_with_the_leader_hears_that_it_is_done(int voters, int standbys)
+    {
+        ReplicaCluster cluster = new(voters, standbys);
+        ReplicaNode leader = cluster.WaitForLeader();
+        cluster.Settle(leader);
+        ReplicaNode caller = cluster.Nodes.Last(n => n != leader);
+        Remove(cluster, caller, caller, leader);
+        cluster.Until(() => caller.Changes.Count > 0);
+        Assert.That(caller.Changes[0].Outcome.Succeeded, $"{caller.Changes[0].Outcome}");
+        Assert.That(cluster.Leader!.Replica.Core.Configuration.IsJoint, Is.False, "both may be switched off now");
+    }
+
+    private static void Remove(ReplicaCluster cluster, ReplicaNode caller, params ReplicaNode[] removed)
+    {
+        MembershipChange change = new([.. removed.Select(n => MemberStep.Remove(n.Id))]) { AcceptRisk = "a test" };
+        long deadline = cluster.Now + (10_000 * ReplicaCluster.Millisecond);
+        caller.Handle(new MembershipRequested(new MembershipRequest(change, deadline, null)));
+    }
+
+    private static List<MemberId> Missing(ReplicaNode node)
+    {
+        List<MemberId> missing = [];
+        node.Replica.Core.MissingVoters(missing);
+        return missing;
+    }
+}
