@@ -24,6 +24,7 @@ internal sealed class ClusterFormation : IPeerGate
     private readonly ClusterMatch match;
     private readonly PeerMemory memory;
     private readonly MemberPlaces places;
+    private readonly Directions directions;
     private readonly HeardPeers heard;
     private readonly HelloJudge judge;
     private readonly PeerAnswers answers;
@@ -67,6 +68,7 @@ internal sealed class ClusterFormation : IPeerGate
             log
         );
         places.Adopt(cluster.Known.Committed, cluster.Known.CommittedIndex, cluster.Known.Current);
+        directions = new Directions(cluster, standing.Guide);
         heard = new HeardPeers(cluster, agreement, rejoin, memory, places, isUp, changed);
         judge = new HelloJudge(cluster, match, new Admission(cluster, memory, isUp), heard);
         problems = new PeerProblems(log);
@@ -145,7 +147,7 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return cluster.Known.Version + places.Version;
+                return cluster.Known.Version + places.Version + directions.Version;
             }
         }
     }
@@ -157,7 +159,19 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return cluster.Known.Targets(cluster.Self, places);
+                return directions.Complete(cluster.Known.Targets(cluster.Self, places));
+            }
+        }
+    }
+
+    /// <inheritdoc cref="Directions.Guide"/>
+    public PeerHello? Guide
+    {
+        get
+        {
+            lock (gate)
+            {
+                return directions.Guide;
             }
         }
     }
@@ -364,6 +378,10 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
+            if (match.IsOfFormed(answer.Self))
+            {
+                directions.Hear(answer.Self);
+            }
             HelloAnswer outcome = answers.Conclude(peer, answer);
             if (outcome.Verdict == HelloVerdict.Accepted)
             {

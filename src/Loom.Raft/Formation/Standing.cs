@@ -1,5 +1,6 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
+using Loom.Raft.Transport;
 
 namespace Loom.Raft.Formation;
 
@@ -21,6 +22,9 @@ internal sealed record Standing(Member Self, IReadOnlyList<string> ClientUrls)
     /// The members as the options list them. A cluster forms with them; later they help to find members that have moved.
     /// </summary>
     public IReadOnlyList<InitialMember> Listed { get; init; } = [];
+
+    /// <summary>What this process has heard of the voters before its directory joined (<see cref="Directions"/>).</summary>
+    public PeerHello? Guide { get; init; }
 
     /// <summary>Forming: the proposal on disk, or null.</summary>
     public Configuration? Proposal { get; init; }

@@ -20,7 +20,13 @@ internal sealed class MemberPeers
 
     /// <summary>Binds the listening addresses. Nothing runs before the transport is started.</summary>
     /// <exception cref="RaftException">CannotOpen: an address or a flag cannot be used.</exception>
-    public MemberPeers(HostContext context, MemberDirectory directory, RecoveredLog? log, IPeerEvents events)
+    public MemberPeers(
+        HostContext context,
+        MemberDirectory directory,
+        RecoveredLog? log,
+        IPeerEvents events,
+        PeerHello? guide = null
+    )
     {
         this.context = context;
         this.directory = directory;
@@ -38,7 +44,10 @@ internal sealed class MemberPeers
             identity,
             directory.Process,
             initial,
-            StandingOf(log),
+            StandingOf(log) with
+            {
+                Guide = guide,
+            },
             peer => Transport!.IsUp(peer, LaneKind.Control),
             context.Wake,
             context.PeerLog

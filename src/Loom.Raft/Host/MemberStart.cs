@@ -118,6 +118,7 @@ internal sealed class MemberStart : IDisposable
                 peers.Transport.Redial();
                 continue;
             }
+            DialTheVoters();
             string? obstacle = formation.Problem;
             if (obstacle != said && !formation.IsRefused)
             {
@@ -200,11 +201,21 @@ internal sealed class MemberStart : IDisposable
                     $"It cannot be filled from the others: {peers.Formation.Problem}. If a majority of the voters is lost for good, see what is left: loom recover {directory.Path}."
                 );
             }
+            DialTheVoters();
             Look(cancellationToken);
         }
         string aside = directory.SetAside();
         log.LogWarning("The damaged data directory is now {Aside}; {Directory} is a new one", aside, directory.Path);
         return Join(decision);
+    }
+
+    /// <summary>A member that has answered may have named voters that the list lacks.</summary>
+    private void DialTheVoters()
+    {
+        if (peers.Formation.Guide is not null)
+        {
+            peers.Reconcile(keepFormer: false);
+        }
     }
 
     private void Look(CancellationToken cancellationToken)
@@ -250,7 +261,7 @@ internal sealed class MemberStart : IDisposable
     private void IntroduceAnew(RecoveredLog? made)
     {
         peers.Transport.Dispose();
-        peers = new MemberPeers(context, directory, made, events);
+        peers = new MemberPeers(context, directory, made, events, peers.Formation.Guide);
         peers.Transport.Start();
     }
 }

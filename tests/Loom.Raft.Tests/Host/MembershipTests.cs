@@ -81,6 +81,32 @@ public sealed class MembershipTests
         await cluster["a"].WaitAsync(_ => UrlOf(cluster["a"], "d") == cluster.List[3].PeerUrls[0], RealCluster.Soon());
     }
 
+    /// <summary>No member dials it, so it must find a quorum and the leader by itself.</summary>
+    [TestCase("a", TestName = "A new member at another address lists one member")]
+    [TestCase("b", TestName = "A new member at another address lists one member, and the first member is gone")]
+    public async Task A_new_member_at_another_address_lists_one_member(string listed)
+    {
+        await using RealCluster cluster = Five();
+        await cluster.StartAsync("a", o => o.InitialCluster = [cluster.List[0]]);
+        await GrowAsync(cluster, "b", "c");
+        MemberStep first =
+            listed == "a" ? MemberStep.Demote(IdOf(cluster, "a")) : MemberStep.Remove(IdOf(cluster, "a"));
+        MemberStep added = MemberStep.Add(new MemberId(0xd), "d", "dc-d", MemberRole.Joining, cluster.List[4].PeerUrls);
+        await cluster["b"].ChangeMembersAsync(new([first, added]) { AcceptRisk = "a test" }, RealCluster.Soon());
+        if (listed != "a")
+        {
+            await cluster.StopAsync("a");
+        }
+
+        _ = await cluster.StartAsync("d", o =>
+        {
+            o.JoinOnly = true;
+            o.InitialCluster = [cluster.List.Single(m => m.Name == listed), cluster.List[3]];
+        });
+        await cluster["b"]
+            .WaitAsync(_ => Roles(cluster["b"]).EndsWith("d:Voter", StringComparison.Ordinal), RealCluster.Soon());
+    }
+
     /// <summary>The list that it was started with has no datacenter, or another one. It started, so it starts again.</summary>
     [Test]
     public async Task A_new_member_is_in_the_datacenter_that_it_was_added_to()
@@ -162,6 +188,21 @@ public sealed class MembershipTests
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);
         await cluster[gone].ChangeMembersAsync(Shrink(cluster, gone), RealCluster.Soon());
         Assert.That(cluster[leader].Configuration.Members, Has.Count.EqualTo(2));
+    }
+
+    [TestCase(MemberRole.Joining, MemberRole.Voter)]
+    [TestCase(MemberRole.Standby, MemberRole.Standby)]
+    public async Task A_member_that_removes_itself_and_the_leader_hears_that_it_is_done(
+        MemberRole added,
+        MemberRole role
+    )
+    {
+        await using RealCluster cluster = await OfThreeAsync();
+        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", added)]), RealCluster.Soon());
+        await JoinAsync(cluster, "d", role);
+        string[] gone = ["d", await cluster.LeaderAsync()];
+        MembershipChange change = new([.. gone.Distinct().Select(name => MemberStep.Remove(IdOf(cluster, name)))]);
+        await cluster["d"].ChangeMembersAsync(change with { AcceptRisk = "a test" }, RealCluster.Soon());
     }
 
     /// <summary>The leader has heard it a moment ago, but without it and the removed one no majority is left.</summary>
