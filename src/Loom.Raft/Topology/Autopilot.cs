@@ -162,11 +162,8 @@ internal sealed class Autopilot(long patience, MemberHealth members)
             .MaxBy(swap =>
                 (
                     !swap.Proof.ToleratesLessThan(before),
-                    swap.Demoted is { } stoodIn && owners.Length > 0 && !owners.Contains(stoodIn.Name),
-                    // Whose votes they are is not known: then at least their number stays.
-                    swap.Demoted
-                        is null
-                        == owners.Length > 0,
+                    DemotesStandIn(swap),
+                    KeepsNumberOfVotes(swap),
                     swap.Proof.Rank,
                     VotersOf(current).Count(m => m.Datacenter == swap.Demoted?.Datacenter),
                     swap.IsWithinDatacenter
@@ -189,6 +186,15 @@ internal sealed class Autopilot(long patience, MemberHealth members)
                 $"{back.Name} is back and well: it gets its vote again{(best.Demoted is null ? "" : $", and {best.Demoted.Name} becomes a standby")}."
             );
     }
+
+    private bool DemotesStandIn(Swap swap) =>
+        swap.Demoted is { } voter && owners.Length > 0 && !owners.Contains(voter.Name);
+
+    /// <summary>
+    /// Where no stand-in is demoted. Known owners keep their votes. If they are not known, any voter may be the stand-in,
+    /// so one of them gives its vote.
+    /// </summary>
+    private bool KeepsNumberOfVotes(Swap swap) => owners.Length > 0 ? swap.Demoted is null : swap.Demoted is not null;
 
     /// <summary>Members of it that are still away do not count.</summary>
     private long DatacenterWellFor(Configuration current, string datacenter) =>
