@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Loom.Raft.Diagnostics;
+using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 
 namespace Loom.Simulation;
@@ -104,7 +105,9 @@ internal static partial class MutationTable
                     return;
                 }
 
-                for (ulong seed = from; seed <= seeds && found[i] is null; seed += step)
+                ulong shift =
+                    NeedsCounters(names[i]) && from < Swarm.FirstWithCounters ? Swarm.FirstWithCounters - 1 : 0;
+                for (ulong seed = from + shift; seed <= seeds + shift && found[i] is null; seed += step)
                 {
                     SeedReport report = Run(names[i], seed);
                     if (report.Failure is { } failure)
@@ -135,6 +138,9 @@ internal static partial class MutationTable
 
         return found.Any(f => f is null) ? 1 : 0;
     }
+
+    private static bool NeedsCounters(string mutation) =>
+        mutation.StartsWith("E9-", StringComparison.Ordinal) || mutation == "R1-by-commit-index";
 
     private static string FindRoot([CallerFilePath] string here = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", ".."));

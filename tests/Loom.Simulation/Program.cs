@@ -130,6 +130,7 @@ internal static class Program
                 (long)r.SearchUndecided
             )} undecided
             elections, conflicts         {reports.Sum(r => (long)r.Elections)}, {reports.Sum(r => r.Conflicts)}
+            committed by a counter       {reports.Sum(r => r.Counted)} in {reports.Count(r => r.Counted > 0)} seeds
             crashes                      {total.Crashes} (power {total.PowerCuts}, inside of a file operation {total.CrashesInside})
             partitions, pauses           {total.Partitions}, {total.Pauses}
             flush errors, empty disks    {total.FlushErrors}, {total.Wiped}

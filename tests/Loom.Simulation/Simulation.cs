@@ -394,6 +394,7 @@ internal sealed class Simulation
             NotApplied = cluster.History.Operations.Count(o => o.Status == OperationStatus.NotApplied),
             Elections = cluster.Checker.Elections,
             Conflicts = cluster.Checker.Conflicts,
+            Counted = cluster.Checker.Counted,
             SearchDecided = search.Decided,
             SearchUndecided = search.Undecided,
             Coverage = cluster.Coverage,

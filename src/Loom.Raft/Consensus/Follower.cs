@@ -9,6 +9,7 @@ namespace Loom.Raft.Consensus;
 internal sealed class Follower(CoreState state, ElectionTimer timer)
 {
     private readonly ForwardedReads reads = new();
+    private readonly CommitCounter counter = new(state);
 
     /// <summary>
     /// Up to here this log equals that of the leader of this term: what it may be told to be committed.
@@ -35,7 +36,11 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     public long NextDeadline => Math.Min(timer.Deadline, reads.NextDeadline);
 
     /// <summary>A new term: nothing is verified against its leader yet.</summary>
-    public void ForgetVerified() => verified = leaderFlushed = 0;
+    public void ForgetVerified()
+    {
+        verified = leaderFlushed = 0;
+        counter.Forget();
+    }
 
     /// <summary>The leader is alive.</summary>
     public void HearLeader()
@@ -70,7 +75,25 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
         // The match covers entries that may not be flushed yet: the answer waits (L8).
         SendMatch(m.From, m.Round);
+        if (m.Context != 0)
+        {
+            MatchReport.SendToAll(state, m.Context, verified);
+            counter.Allow(last);
+        }
     }
+
+    /// <summary>A voter's match with the leader of this term (E9).</summary>
+    public void OnReport(Message m)
+    {
+        if (m.From == state.Leader)
+        {
+            leaderFlushed = Math.Max(leaderFlushed, m.Index);
+        }
+
+        counter.OnReport(m.From, m.Index);
+    }
+
+    public void Flushed() => counter.Count();
 
     /// <summary>
     /// The leader cannot send what this log lacks. What lies at or below the base here, or was installed meanwhile, it

@@ -12,6 +12,7 @@ internal sealed class Leader
     private readonly CoreState state;
     private readonly ConfirmationRounds rounds = new();
     private readonly LeaderLog log;
+    private readonly Counters counters;
     private readonly Replicator replicator;
     private readonly QuorumContact contact;
     private readonly LeaderReads reads;
@@ -33,9 +34,10 @@ internal sealed class Leader
     {
         this.state = state;
         log = new LeaderLog(state);
-        replicator = new Replicator(state, rounds);
+        counters = new Counters(state);
+        replicator = new Replicator(state, rounds, counters);
         contact = new QuorumContact(state, rounds, replicator);
-        reads = new LeaderReads(state, log, rounds, replicator);
+        reads = new LeaderReads(state, log, rounds, replicator, counters);
         transfer = new LeadershipTransfer(state, replicator, reads);
         budget = new ProposalBudget(state.Options.UncommittedBytes);
         proposals = new LeaderProposals(state, log, budget, transfer);
@@ -63,6 +65,7 @@ internal sealed class Leader
     {
         log.Begin();
         contact.Begin();
+        counters.Begin();
         replicator.Begin();
         budget.Clear();
         transfer.End();
@@ -237,12 +240,22 @@ internal sealed class Leader
     /// <summary>What was in flight to the dead process is gone.</summary>
     public void PeerDied(MemberId peer) => replicator.Find(peer)?.ProbeAgain();
 
-    public void Propose(IReadOnlyList<ProposalItem> items)
+    public void Propose(IReadOnlyList<ProposalItem> items, IReadOnlyList<MemberId> senders)
     {
-        if (proposals.Append(items))
+        if (!proposals.Append(items))
         {
-            Replicate();
+            return;
         }
+
+        for (int i = 0; i < senders.Count; i++)
+        {
+            if (replicator.Find(senders[i]) is { } sender)
+            {
+                counters.Proposed(sender, replicator.Members);
+            }
+        }
+
+        Replicate();
     }
 
     /// <inheritdoc cref="ConfigurationChanges.TryBegin"/>

@@ -2,12 +2,19 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// R1 on the leader. A request is answered once a CommitQuorum has confirmed a round <i>sent after it arrived</i> and
-/// an entry of this term has committed.
+/// its index has committed. That index covers the first entry of this term, and all that a counter may have
+/// acknowledged (E9).
 /// A round for reads is sent at once when none is open. While one is open, new requests share the next round. That
 /// round is sent when the open one is confirmed, or one pace after the open one was sent. So a far quorum does not
 /// double the wait of the requests, and a near one is not flooded.
 /// </summary>
-internal sealed class LeaderReads(CoreState state, LeaderLog log, ConfirmationRounds rounds, Replicator replicator)
+internal sealed class LeaderReads(
+    CoreState state,
+    LeaderLog log,
+    ConfirmationRounds rounds,
+    Replicator replicator,
+    Counters counters
+)
 {
     private const long PaceNanoseconds = 2_000_000;
 
@@ -24,12 +31,17 @@ internal sealed class LeaderReads(CoreState state, LeaderLog log, ConfirmationRo
             return;
         }
 
-        long index = Math.Max(state.Commit, log.FirstOfTerm);
+        long index = Math.Max(Math.Max(state.Commit, log.FirstOfTerm), counters.Countable);
         long round = rounds.Sent + 1;
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("R1-before-own-term-commit"))
         {
             index = state.Commit;
+        }
+
+        if (Diagnostics.Mutations.On("R1-by-commit-index"))
+        {
+            index = Math.Max(state.Commit, log.FirstOfTerm);
         }
 
         if (Diagnostics.Mutations.On("R1-skip-quorum-round"))
@@ -59,14 +71,13 @@ internal sealed class LeaderReads(CoreState state, LeaderLog log, ConfirmationRo
         }
     }
 
-    /// <summary>Answers what is confirmed. Also after a commit: the first one of the term opens the gate.</summary>
+    /// <summary>
+    /// Answers what is confirmed and committed. The log of the next leader might never reach an index that is not
+    /// committed, and the read would wait in vain.
+    /// </summary>
     public void Serve()
     {
-        bool open = state.Commit >= log.FirstOfTerm;
-#if LOOM_MUTATIONS
-        open |= Diagnostics.Mutations.On("R1-before-own-term-commit");
-#endif
-        while (open && queue.TryTakeConfirmed(rounds.Confirmed, out PendingRead request))
+        while (queue.TryTakeConfirmed(rounds.Confirmed, state.Commit, out PendingRead request))
         {
             Answer(request.From, request.Incarnation, request.Context, request.Index);
         }

@@ -8,6 +8,8 @@ internal enum MessageKind : byte
     Vote = 3,
     VoteResponse = 4,
     Append = 5,
+
+    /// <summary>To the leader. To another member it is a <see cref="MatchReport"/>.</summary>
     AppendResponse = 6,
     Heartbeat = 7,
     HeartbeatResponse = 8,
@@ -85,6 +87,7 @@ internal sealed record Message
     /// <summary>
     /// ReadIndex and its response: the asking replica's counter; with its incarnation it names the request (R1).
     /// StateReport: upper half of the hash.
+    /// Append: the members that count its entries (<see cref="Counters"/>); 0 from older versions.
     /// Heartbeat: the voters that the leader cannot count on (<see cref="MissingVoters"/>).
     /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>); 0 from older versions.
     /// </summary>

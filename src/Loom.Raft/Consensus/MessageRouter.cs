@@ -54,6 +54,9 @@ internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges 
             case MessageKind.AppendResponse when state.Role == RaftRole.Leader:
                 leader.OnAppendResponse(m);
                 break;
+            case MessageKind.AppendResponse when !m.Reject:
+                follower.OnReport(m);
+                break;
             case MessageKind.HeartbeatResponse when state.Role == RaftRole.Leader:
                 leader.OnHeartbeatResponse(m);
                 break;
@@ -103,6 +106,11 @@ internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges 
             case MessageKind.ReadIndex:
                 RefuseRead(m);
                 break;
+#if LOOM_MUTATIONS
+            case MessageKind.AppendResponse when !m.Reject && Diagnostics.Mutations.On("E9-report-of-former-term"):
+                follower.OnReport(m);
+                break;
+#endif
             default:
                 break;
         }

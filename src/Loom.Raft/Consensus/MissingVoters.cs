@@ -2,7 +2,8 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// Which voters the leader cannot count on: it has not heard them for an election timeout, or they still lack what was
-/// committed an election timeout ago. For what people are told of further losses, and for the proof before a change (E7).
+/// committed an election timeout ago. For what people are told of further losses, for the proof before a change (E7),
+/// and for <see cref="Counters"/>.
 /// A heartbeat has them as bits by position in the configuration at the follower's match: both logs agree on that one.
 /// Where the heartbeat names no match, each side can only take its newest.
 /// </summary>

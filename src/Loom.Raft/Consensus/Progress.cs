@@ -17,6 +17,11 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     /// </summary>
     private const int RefusalsUntilForgot = 3;
 
+    /// <summary>Fewer round trips say little about a link: all of them may have met a busy moment.</summary>
+    private const int RoundTripsUntilKnown = 8;
+
+    private long roundTrips;
+    private long leastRoundTrip = long.MaxValue;
     private int refusals;
     private long refusedRound;
 
@@ -63,6 +68,12 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     public long RoundTripNanoseconds { get; private set; }
 
+    /// <summary>The shortest round trip in this term: load does not raise it. 0 while unknown.</summary>
+    public long LeastRoundTripNanoseconds => roundTrips < RoundTripsUntilKnown ? 0 : leastRoundTrip;
+
+    /// <summary>It waits for proposals up to this index, and counts their commitment itself (E9).</summary>
+    public long CountsUpTo { get; set; }
+
     /// <summary>
     /// Match at the previous heartbeat: a window that did not move between two heartbeats may have lost an append.
     /// </summary>
@@ -87,9 +98,13 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         return true;
     }
 
-    public void ObserveRoundTrip(long nanoseconds) =>
+    public void ObserveRoundTrip(long nanoseconds)
+    {
+        roundTrips++;
+        leastRoundTrip = Math.Min(leastRoundTrip, nanoseconds);
         RoundTripNanoseconds =
             RoundTripNanoseconds == 0 ? nanoseconds : RoundTripNanoseconds + ((nanoseconds - RoundTripNanoseconds) / 8);
+    }
 
     public void Sent(long lastIndex, long bytes)
     {

@@ -215,16 +215,16 @@ internal sealed class RaftCore
             case MessageReceived received:
                 messages.Take(received.Message);
                 break;
+            case LogFlushed when leads:
+                state.LogFlushed();
+                leader.Flushed();
+                break;
             case LogFlushed:
                 state.LogFlushed();
-                if (leads)
-                {
-                    leader.Flushed();
-                }
-
+                follower.Flushed();
                 break;
             case Propose propose when leads:
-                leader.Propose(propose.Items);
+                leader.Propose(propose.Items, propose.Senders);
                 break;
             case Propose propose:
                 RefuseProposals(propose.Items);

@@ -43,6 +43,9 @@ internal sealed record RaftCoreOptions
     /// </summary>
     public long SnapshotPinNanoseconds { get; init; } = 600_000_000_000;
 
+    /// <summary>A member of another datacenter is far if no round trip to it is shorter than this (E9).</summary>
+    public long FarRoundTripNanoseconds { get; init; } = 2_000_000;
+
     /// <summary>
     /// False: this member neither votes nor campaigns (E1: an incarnation the configuration does not pin). See
     /// <see cref="RaftCore.MayVote"/>.

@@ -36,7 +36,11 @@ internal sealed record Applied(long Index) : RaftEvent;
 /// Append these bodies here if this member leads; the answer is one <see cref="ProposalAnswer"/> per item in
 /// <see cref="Output.Proposals"/>.
 /// </summary>
-internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent;
+internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent
+{
+    /// <summary>The other members that have forwarded some of the items, and wait for them (E9).</summary>
+    public IReadOnlyList<MemberId> Senders { get; init; } = [];
+}
 
 /// <summary>One body to append. <paramref name="Tag"/> comes back in the answer.</summary>
 internal readonly record struct ProposalItem(ulong Tag, EntryKind Kind, ReadOnlyMemory<byte> Body);

@@ -25,10 +25,10 @@ internal sealed class ReadIndexQueue
         newestRound = request.Round;
     }
 
-    /// <summary>Takes the oldest request if its round is confirmed.</summary>
-    public bool TryTakeConfirmed(long confirmedRound, out PendingRead request)
+    /// <summary>Takes the oldest request if its round is confirmed and its index is committed.</summary>
+    public bool TryTakeConfirmed(long confirmedRound, long commit, out PendingRead request)
     {
-        if (requests.TryPeek(out request) && request.Round <= confirmedRound)
+        if (requests.TryPeek(out request) && request.Round <= confirmedRound && request.Index <= commit)
         {
             requests.Dequeue();
             return true;

@@ -6,7 +6,7 @@ namespace Loom.Raft.Consensus;
 /// <summary>
 /// The leader's sending side: progress of every member by position, appends, heartbeats and commit notices.
 /// </summary>
-internal sealed class Replicator(CoreState state, ConfirmationRounds rounds)
+internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Counters counters)
 {
     private Progress[] members = [];
     private long[] values = [];
@@ -289,6 +289,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds)
                 Commit = state.Commit,
                 Round = rounds.Sent,
                 RejectHint = state.Log.Log.DurableIndex,
+                Context = counters.Mark(members, previous, previous + entries.Count),
             }
         );
     }

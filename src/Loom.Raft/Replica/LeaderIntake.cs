@@ -18,6 +18,7 @@ internal sealed class LeaderIntake(
 {
     private readonly List<ForwardProposals> forwarded = [];
     private readonly List<ProposalItem> items = [];
+    private readonly List<MemberId> senders = [];
     private readonly List<(int Message, int Position)> origins = [];
 
     /// <summary>Local proposals that the forwarder brought here.</summary>
@@ -49,11 +50,13 @@ internal sealed class LeaderIntake(
     {
         items.Clear();
         origins.Clear();
+        senders.Clear();
         receipts = forwarded.Count == 0 ? [] : new ProposalAnswer[forwarded.Count][];
         for (int m = 0; m < forwarded.Count; m++)
         {
             IReadOnlyList<ProposalItem> bodies = forwarded[m].Items;
             origin.Add(forwarded[m].From, bodies.Count);
+            senders.Add(forwarded[m].From);
             receipts[m] = new ProposalAnswer[bodies.Count];
             for (int i = 0; i < bodies.Count; i++)
             {
@@ -72,7 +75,7 @@ internal sealed class LeaderIntake(
             items.Add(new ProposalItem((ulong)items.Count, pending.Kind, pending.Body));
         }
 
-        return items.Count == 0 ? null : new Propose(items);
+        return items.Count == 0 ? null : new Propose(items) { Senders = senders };
     }
 
     /// <summary>Takes one answer of the core.</summary>

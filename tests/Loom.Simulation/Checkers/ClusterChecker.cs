@@ -84,6 +84,9 @@ internal sealed class ClusterChecker(
 
     public long Conflicts { get; private set; }
 
+    /// <summary>Entries that a follower committed before any other member (E9).</summary>
+    public long Counted { get; private set; }
+
     public void AddMember(IMemberView view) => members.Add(new MemberMemory(view));
 
     /// <summary>To be called after every step of a member.</summary>
@@ -107,6 +110,7 @@ internal sealed class ClusterChecker(
             throw new SimulationFailure("term-backwards", $"n{number} went from term {member.Term} to {view.Term}");
         }
 
+        ObserveCounting(member);
         member.Term = view.Term;
         HighestTerm = Math.Max(HighestTerm, view.Term);
         ObserveLeader(member);
@@ -548,6 +552,25 @@ internal sealed class ClusterChecker(
                     $"n{view.Number} leads term {view.Term} with the votes of {given} of {half.Count} voters (E4)"
                 );
             }
+        }
+    }
+
+    /// <summary>E9: a follower that commits first does so by an entry of its own term, like a leader.</summary>
+    private void ObserveCounting(MemberMemory member)
+    {
+        IMemberView view = member.View;
+        if (view.Commit <= HighestCommit || view.IsLeader || member.LedBefore == member.Term)
+        {
+            return;
+        }
+
+        Counted += view.Commit - HighestCommit;
+        if (view.Log.TermAt(view.Commit) < member.Term)
+        {
+            throw new SimulationFailure(
+                "commit-term",
+                $"n{view.Number} counts in term {member.Term} up to {view.Commit}, an entry of an older term"
+            );
         }
     }
 

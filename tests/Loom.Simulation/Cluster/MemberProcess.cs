@@ -81,6 +81,8 @@ internal sealed class MemberProcess
                 AppendBytes = cluster.Swarm.AppendBytes,
                 MayVote = member.MayVote,
                 SnapshotPinNanoseconds = cluster.Swarm.PinFor,
+                // A leader of an older version names no counters.
+                FarRoundTripNanoseconds = member.Setup.IsOld ? long.MaxValue : cluster.Swarm.FarRoundTrip,
             },
             Log,
             recovered.HardState,

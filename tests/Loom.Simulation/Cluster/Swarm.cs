@@ -18,6 +18,8 @@ internal readonly record struct Place(string Name, int Datacenter, MemberRole Ro
 /// </summary>
 internal sealed record Swarm
 {
+    public const ulong FirstWithCounters = 4000;
+
     public required IReadOnlyList<Place> Places { get; init; }
 
     public PlacementGoal Goal { get; init; }
@@ -159,6 +161,9 @@ internal sealed record Swarm
     /// <summary>A voter that is unheard for so long gives its vote to a standby (E7); 0: the autopilot is off.</summary>
     public long Patience { get; init; }
 
+    /// <summary>From this round trip on, a member counts commitment itself (E9); long.MaxValue: none does.</summary>
+    public long FarRoundTrip { get; init; }
+
     public int Voters => Places.Count(p => p.Role == MemberRole.Voter && !p.IsSpare);
 
     public static Swarm Draw(ulong seed, SimRandom random)
@@ -184,6 +189,7 @@ internal sealed record Swarm
         {
             Places = changeEvery > 0 ? WithSpares(places, changes) : places,
             ChangeEvery = changeEvery,
+            FarRoundTrip = HasCounters(seed) ? random.Split("counters").Pick([0, 0, 0, Ns.Millisecond]) : long.MaxValue,
             MoveEvery = moves ? random.Split("moves").Between(3, 15) * election : 0,
             Patience = movesVotes ? votes.Between(3, 6) * election : 0,
             Goal = several && random.Chance(0.25) ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
@@ -252,6 +258,10 @@ internal sealed record Swarm
     /// By the last digit, not by a draw: so every other seed stays what it was, and its number says what to expect.
     /// </summary>
     private static bool ChangesMembers(ulong seed) => seed % 10 is 0 or 3 or 6;
+
+    /// <summary>By the last digit but one. These digits spare all seeds that tests had pinned before E9.</summary>
+    private static bool HasCounters(ulong seed) =>
+        seed >= FirstWithCounters && (seed / 10 % 10) is not (2 or 4 or 5 or 8);
 
     private static long Rate(SimRandom random, double share, int low, int high, long election) =>
         random.Chance(share) ? random.Between(low, high) * election : 0;

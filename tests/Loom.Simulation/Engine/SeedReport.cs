@@ -30,6 +30,9 @@ internal sealed record SeedReport
 
     public long Conflicts { get; init; }
 
+    /// <summary>Entries that a follower committed before its leader (E9).</summary>
+    public long Counted { get; init; }
+
     public int SearchDecided { get; init; }
 
     public int SearchUndecided { get; init; }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 using NUnit.Framework;
 
@@ -70,6 +71,22 @@ internal sealed class SeedTests
             Assert.That(reports.Sum(r => r.Coverage.VotesMoved), Is.GreaterThan(0), "votes that the autopilot moved");
             Assert.That(reports.Sum(r => r.Coverage.Moved), Is.GreaterThan(0), "members that came back elsewhere");
         });
+    }
+
+    [Test]
+    public void Seeds_in_which_followers_count_commitment_break_no_promise()
+    {
+        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 120 : 20];
+        Parallel.For(
+            0,
+            reports.Length,
+            new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
+            i => reports[i] = Simulation.Run(Swarm.FirstWithCounters + (ulong)i)
+        );
+
+        SeedReport? failed = reports.FirstOrDefault(r => r.Failure is not null);
+        Assert.That(failed, Is.Null, () => Program.Describe(failed!));
+        Assert.That(reports.Sum(r => r.Counted), Is.GreaterThan(reports.Length), "entries that a counter committed");
     }
 
     /// <summary>

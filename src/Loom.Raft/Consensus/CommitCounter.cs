@@ -1,0 +1,117 @@
+using Loom.Raft.Quorums;
+
+namespace Loom.Raft.Consensus;
+
+/// <summary>
+/// E9 on a follower: counts the reports of voters by the leader's own rule, and so knows of a commit before the leader
+/// can tell it. If a report is lost, the leader's commit notice comes as always.
+/// </summary>
+internal sealed class CommitCounter(CoreState state)
+{
+    /// <summary>The configuration to whose positions <see cref="matches"/> belongs.</summary>
+    private CommitQuorum? quorum;
+
+    private long[] matches = [];
+
+    /// <summary>Up to here this log equals the leader's, and the leader's reads wait for it (R1).</summary>
+    private long countable;
+
+    /// <summary>A new term: a match with the former leader says nothing about the new one's log.</summary>
+    public void Forget()
+    {
+        countable = 0;
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("E9-reports-outlive-term"))
+        {
+            return;
+        }
+#endif
+        Array.Clear(matches);
+    }
+
+    /// <summary>An append that names counters was accepted. It ends at this index.</summary>
+    public void Allow(long index)
+    {
+        countable = Math.Max(countable, index);
+        Count();
+    }
+
+    /// <summary>A report of this term. It may come before the entries that it speaks of.</summary>
+    public void OnReport(MemberId from, long match)
+    {
+        Note(from, match);
+        Count();
+    }
+
+    /// <summary>Commits what a CommitQuorum holds flushed, if its entry is of this term (E5, figure 8).</summary>
+    public void Count()
+    {
+        long limit = Limit();
+        if (limit <= state.Commit)
+        {
+            return;
+        }
+
+        long flushed = state.Log.Log.DurableIndex;
+#if LOOM_MUTATIONS
+        flushed = Diagnostics.Mutations.On("E9-own-entry-unflushed") ? limit : flushed;
+#endif
+        Note(state.Self, Math.Min(flushed, limit));
+        long index = Math.Min(Reached(), limit);
+        if (index > state.Commit && IsOfThisTerm(index))
+        {
+            state.CommitTo(index);
+        }
+    }
+
+    /// <summary>
+    /// Nothing is counted while this log holds a configuration that is not committed. So the newest configuration is
+    /// in force at each counted entry, and only a leader commits a configuration (E4).
+    /// </summary>
+    private long Limit()
+    {
+        bool isSettled = state.Configurations.Index <= state.Commit;
+#if LOOM_MUTATIONS
+        isSettled |= Diagnostics.Mutations.On("E9-former-configuration");
+        if (isSettled && Diagnostics.Mutations.On("E9-count-unmarked"))
+        {
+            return state.Log.LastIndex;
+        }
+#endif
+        return isSettled ? countable : 0;
+    }
+
+    private CommitQuorum InForce =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("E9-former-configuration") && state.Configurations.Index > state.Commit
+            ? quorum ?? state.Quorum
+            :
+#endif
+            state.Quorum;
+
+    private long Reached() =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("E9-one-datacenter") ? InForce.Elected(matches) :
+#endif
+            InForce.Reached(matches);
+
+    private bool IsOfThisTerm(long index) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("E9-count-older-term") ||
+#endif
+        state.Log.TermAt(index) == state.Term;
+
+    private void Note(MemberId member, long match)
+    {
+        if (quorum != InForce)
+        {
+            quorum = InForce;
+            matches = new long[quorum.Count];
+        }
+
+        if (quorum.PositionOf(member) is int position and >= 0)
+        {
+            matches[position] = Math.Max(matches[position], match);
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using Loom.Raft.Consensus;
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Consensus;
+
+/// <summary>E9 and R1 on the leader, which is member 1. Members 2 and 3 vote, and member 4 is a standby.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class CountersTests
+{
+    private const long Millisecond = 1_000_000;
+
+    private readonly List<Message> flying = [];
+    private readonly List<ReadAnswer> reads = [];
+    private CoreNode[] nodes = [];
+    private long now;
+
+    [TestCase(2)]
+    [TestCase(4)]
+    public void A_far_member_that_waits_commits_before_the_leader(int sender)
+    {
+        Start(roundTrip: 20, "a b c b");
+        Propose(sender);
+        Settle(m => m.To.Value != 1);
+        Assert.That(nodes.Where(n => n.Core.Commit == 2), Is.EqualTo([nodes[sender - 1]]));
+    }
+
+    [Test]
+    public void A_read_is_answered_when_the_leader_has_committed_what_may_have_been_counted()
+    {
+        Start(roundTrip: 20, "a b c b");
+        Propose(sender: 2);
+        ReadWithoutMatches();
+        Assert.That(reads, Is.Empty);
+        Settle(_ => true);
+        Assert.That(reads.Single().Index, Is.EqualTo(2));
+    }
+
+    [TestCase(1, "a b c b", 2, Description = "one machine")]
+    [TestCase(20, "a a a a", 2, Description = "one datacenter")]
+    [TestCase(20, "a a c b", 4, Description = "the quorum is near")]
+    [TestCase(20, "a b c a", 4, Description = "the sender is near")]
+    public void Near_links_cost_no_message_and_delay_no_read(int roundTrip, string datacenters, int sender)
+    {
+        Start(roundTrip, datacenters);
+        // Load makes round trips longer for a while.
+        Heartbeats(roundTrip: 50);
+        Propose(sender);
+        ReadWithoutMatches();
+        Assert.That(reads.Single().Index, Is.EqualTo(1));
+        Assert.That(flying.Select(m => m.To.Value), Is.EqualTo([1UL, 1UL, 1UL]), "one match of each follower");
+    }
+
+    private void Start(int roundTrip, string datacenters)
+    {
+        Configuration configuration = Clusters.Of(3, 1, PlacementGoal.Majority, datacenters.Split(' '));
+        nodes = [.. configuration.Members.Select(m => new CoreNode(m.Id, configuration, OptionsOf, now))];
+        Step(nodes[0], Wake.Instance);
+        Settle(_ => true);
+        Heartbeats(roundTrip);
+        Assert.That(nodes.Select(n => n.Core.Commit), Is.All.EqualTo(1));
+    }
+
+    private static RaftCoreOptions OptionsOf(CoreNode node) =>
+        new()
+        {
+            Self = node.Id,
+            Incarnation = 1,
+            Seed = 1,
+        };
+
+    private void Heartbeats(int roundTrip)
+    {
+        for (int i = 0; i < 10; i++)
+        {
+            now += 100 * Millisecond;
+            Step(nodes[0], Wake.Instance);
+            now += roundTrip * Millisecond;
+            Settle(_ => true);
+        }
+    }
+
+    private void Propose(int sender) =>
+        Step(
+            nodes[0],
+            new Propose([new ProposalItem(1, EntryKind.Command, new byte[1])]) { Senders = [nodes[sender - 1].Id] }
+        );
+
+    private void ReadWithoutMatches()
+    {
+        Step(nodes[0], new ReadIndexRequested(1));
+        Settle(m => m.Kind != MessageKind.AppendResponse);
+    }
+
+    private void Step(CoreNode node, RaftEvent e) => reads.AddRange(node.Step(now, e, flying.Add).Reads);
+
+    /// <summary>Flushes and delivers until only messages are left that may not pass.</summary>
+    private void Settle(Predicate<Message> passes)
+    {
+        while (flying.Find(passes) is { } message)
+        {
+            flying.Remove(message);
+            Step(nodes[message.To.Value - 1], new MessageReceived(message));
+            foreach (CoreNode node in nodes)
+            {
+                reads.AddRange(node.Flush(now, node.Log.Written, flying.Add).Reads);
+            }
+        }
+    }
+}

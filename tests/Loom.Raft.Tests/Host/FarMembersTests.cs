@@ -1,0 +1,53 @@
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Host;
+
+/// <summary>E9 with real members, which hold the frames that they receive.</summary>
+public sealed class FarMembersTests
+{
+    private const int Attempts = 40;
+
+    // The test looks at an order, not at a time. A member that waits for the commit notice never answers before the
+    // leader has committed. It tries again, because the leader measures its links first, and a machine may be busy.
+    [Test]
+    public async Task A_far_voter_and_a_far_standby_answer_before_the_leader_commits_and_reads_see_it()
+    {
+        await using RealCluster cluster = new(
+            ("east", MemberRole.Voter),
+            ("west", MemberRole.Voter),
+            ("south", MemberRole.Voter),
+            ("spare", MemberRole.Standby)
+        );
+        cluster.Change = options =>
+        {
+            TimeSpan held = TimeSpan.FromMilliseconds(options.Name == "spare" ? 20 : 100);
+            options.TestPeerDelays = cluster.List.ToDictionary(m => m.Datacenter, _ => held);
+            options.ElectionTimeout = TimeSpan.FromSeconds(3);
+        };
+        await cluster.StartAllAsync();
+        string leader = await cluster.LeaderAsync();
+
+        foreach (string name in (string[])[leader == "east" ? "west" : "east", "spare"])
+        {
+            Assert.That(await AnswersFirstAsync(cluster[name], cluster[leader]), name);
+        }
+
+        await cluster.AssertEqualAsync();
+    }
+
+    private static async Task<bool> AnswersFirstAsync(RaftNode member, RaftNode leader)
+    {
+        for (int i = 0; i < Attempts; i++)
+        {
+            ProposalResult written = await member.ProposeAsync(new byte[1], RealCluster.Soon());
+            RaftNodeStatus status = leader.Status;
+            Assert.That(await leader.ReadBarrierAsync(RealCluster.Soon()), Is.GreaterThanOrEqualTo(written.Index));
+            if (status.Role == NodeRole.Leader && status.CommitIndex < written.Index)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}
