@@ -5,7 +5,7 @@ namespace Loom.Bench.Cluster;
 
 /// <summary>
 /// Latency of puts over held frames (<c>serve --test-peer-delay</c>), for clients in the leader's datacenter and in the
-/// one next to it, against the round trip from the leader to its nearest majority.
+/// two others. The first is compared with the round trip to the nearest majority, the others with that to the leader.
 /// </summary>
 internal static class WanRun
 {
@@ -38,17 +38,31 @@ internal static class WanRun
                 $"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Puts of 256 B; the nearest majority is {trip} ms away from the leader."
             )
             .AppendLine()
-            .AppendLine("| clients enter at | clients | puts/s | p50 ms | p99 ms | p50 / round trip |")
-            .AppendLine("|---|---|---|---|---|---|");
-        foreach ((string entrance, int member) in new[] { ("the leader", leader), ("the nearest follower", nearest) })
+            .AppendLine("| clients enter at | round trip ms | clients | puts/s | p50 ms | p99 ms | p50 / round trip |")
+            .AppendLine("|---|---|---|---|---|---|---|");
+        int farthest = Enumerable.Range(0, 3).Single(i => i != leader && i != nearest);
+        (string, int, int)[] entrances =
+        [
+            ("the leader", leader, trip),
+            ("the nearest follower", nearest, trip),
+            ("the farthest follower", farthest, rtt[leader, farthest]),
+        ];
+        foreach ((string entrance, int member, int roundTrip) in entrances)
         {
             peer.Entrances = [member];
             foreach (int clients in Clients)
             {
                 LoadResult result = await peer.RunAsync(new LoadSpec("put", clients, 5, 1, 256, 10_000), token);
+                if (await peer.LeaderAsync() != leader)
+                {
+                    throw new InvalidOperationException(
+                        "The leader has changed, so the ratios would be wrong. Run again."
+                    );
+                }
+
                 string row = string.Create(
                     CultureInfo.InvariantCulture,
-                    $"| {entrance} | {clients} | {result.OpsPerSecond:N0} | {result.P50Milliseconds:0.0} | {result.P99Milliseconds:0.0} | {result.P50Milliseconds / trip:0.00} |"
+                    $"| {entrance} | {roundTrip} | {clients} | {result.OpsPerSecond:N0} | {result.P50Milliseconds:0.0} | {result.P99Milliseconds:0.0} | {result.P50Milliseconds / roundTrip:0.00} |"
                 );
                 text.AppendLine(row);
                 Console.Error.WriteLine($"{row} {result.Errors} errors");
