@@ -3,7 +3,7 @@ namespace Loom.Raft.Consensus;
 /// <summary>
 /// R1 on the leader. A request is answered once a CommitQuorum has confirmed a round <i>sent after it arrived</i> and
 /// its index has committed. That index covers the first entry of this term, and all that a counter may have
-/// acknowledged (E9).
+/// acknowledged (E9). A follower that is a quorum together with the leader needs no round.
 /// A round for reads is sent at once when none is open. While one is open, new requests share the next round. That
 /// round is sent when the open one is confirmed, or one pace after the open one was sent. So a far quorum does not
 /// double the wait of the requests, and a near one is not flooded.
@@ -54,9 +54,34 @@ internal sealed class LeaderReads(
             round = rounds.Sent;
         }
 #endif
+        if (index <= state.Commit && IsConfirmedBy(from))
+        {
+            Answer(from, incarnation, context, index);
+            return;
+        }
+
         queue.Add(new PendingRead(from, incarnation, context, index, round));
         SendRoundIfDue();
         Serve();
+    }
+
+    /// <summary>
+    /// A request shows that its sender was in this term after the read had begun, as its answer to a round would. If
+    /// the sender and this leader are a CommitQuorum, no later leader can have been elected before the read.
+    /// </summary>
+    private bool IsConfirmedBy(MemberId sender)
+    {
+        if (sender == state.Self || !state.Options.RequestsConfirmReads)
+        {
+            return false;
+        }
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("R1-any-sender-confirms"))
+        {
+            return true;
+        }
+#endif
+        return replicator.IsQuorumWith(sender);
     }
 
     /// <summary>Sends the round that waiting requests need, unless one is open and was sent just now.</summary>

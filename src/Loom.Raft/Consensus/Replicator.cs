@@ -90,6 +90,17 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return state.Quorum.Reached(values);
     }
 
+    /// <summary>This leader and that member alone are a CommitQuorum.</summary>
+    public bool IsQuorumWith(MemberId other)
+    {
+        for (int i = 0; i < members.Length; i++)
+        {
+            values[i] = i == self || members[i].Id == other ? 1 : 0;
+        }
+
+        return state.Quorum.Reached(values) > 0;
+    }
+
     /// <summary>Since when a CommitQuorum has been heard.</summary>
     public long HeardReached()
     {

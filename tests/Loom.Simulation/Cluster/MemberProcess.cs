@@ -83,6 +83,7 @@ internal sealed class MemberProcess
                 SnapshotPinNanoseconds = cluster.Swarm.PinFor,
                 // A leader of an older version names no counters.
                 FarRoundTripNanoseconds = member.Setup.IsOld ? long.MaxValue : cluster.Swarm.FarRoundTrip,
+                RequestsConfirmReads = !member.Setup.IsOld && cluster.Swarm.FarRoundTrip != long.MaxValue,
             },
             Log,
             recovered.HardState,
