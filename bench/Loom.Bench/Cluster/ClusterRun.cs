@@ -27,7 +27,7 @@ internal static class ClusterRun
 
     public static async Task<int> RunAsync(Options options, CancellationToken token)
     {
-        List<IPeer> peers = [.. options.Peers.Select(p => Create(p, Path.Combine(options.Root, p)))];
+        List<IPeer> peers = [.. options.Peers.Select(p => Create(p, Path.Combine(options.Root, p.Split('=')[0])))];
         List<LoadResult> all = [];
         try
         {
@@ -114,6 +114,11 @@ internal static class ClusterRun
             "dotnext-safe" => new StockPeer(safe: true, root),
             "redis" => new RedisPeer(root),
             "postgres" => new PostgresPeer(root),
+            _ when name.Split('=') is [string title, string program] => new LoomNodePeer(root)
+            {
+                Title = title,
+                Program = program,
+            },
             _ => throw new ArgumentException($"no peer '{name}'"),
         };
 }

@@ -16,7 +16,10 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
     /// <summary>The build that runs; null: today's.</summary>
     public string? Program { get; init; }
 
-    public override string Name => "Loom gRPC";
+    /// <summary>What tables call it.</summary>
+    public string Title { get; init; } = "Loom gRPC";
+
+    public override string Name => Title;
 
     protected override int Count => WithStandbys ? 2 * Datacenters.Length : Datacenters.Length;
 
