@@ -148,6 +148,28 @@ internal sealed class LoomLeasesTests
         Assert.That(rest.Select(task => task.Result.TimeToLive.TotalSeconds / task.Result.Id), Is.All.EqualTo(10));
     }
 
+    /// <summary>More bursts than entries may be under way: a place that one of them kept would be missed.</summary>
+    [Test]
+    public async Task Bursts_of_renewals_are_all_answered()
+    {
+        LeaseRenewals renewals = new(
+            async (command, token) =>
+            {
+                await Task.Delay(1, token);
+                RenewResult result = new(new Revision(9), [.. ((LeaseRenewCommand)command).Ids]);
+                return new ProposalResult(1, default, result, false);
+            },
+            slow: TimeSpan.FromHours(1)
+        );
+        for (int burst = 0; burst < 3 * LeaseRenewals.MaxUnderWay; burst++)
+        {
+            int[] ids = [.. Enumerable.Range(1, 10)];
+            LeaseRenewal[] answers = await Task.WhenAll(ids.Select(id => renewals.RenewAsync(null, id, default)))
+                .WaitAsync(TimeSpan.FromMinutes(1));
+            Assert.That(answers.Select(answer => answer.TimeToLive.TotalSeconds), Is.EqualTo(ids));
+        }
+    }
+
     [Test]
     public async Task Renewals_are_bounded_and_their_errors_reach_everybody()
     {

@@ -41,6 +41,9 @@ internal sealed class LeaseRenewals(
     private int waiting;
     private int underWay;
 
+    /// <summary>The last entry had several leases. Then the next renewal is likely to be the first of several.</summary>
+    private bool isCrowded;
+
     /// <param name="caller">The user's name; empty: it is not known; null: the embedding process.</param>
     /// <param name="id">The lease.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
@@ -79,7 +82,7 @@ internal sealed class LeaseRenewals(
             else if (underWay < MaxUnderWay)
             {
                 underWay++;
-                starts = Take(line);
+                starts = isCrowded ? Gather(line) : Take(line);
             }
             else if (!line.IsInTurn)
             {
@@ -97,9 +100,21 @@ internal sealed class LeaseRenewals(
     }
 
     /// <summary>
+    /// Keeps the line's place, and sends behind the work that the thread pool has queued. That work brings the other
+    /// renewals of the same packet. They would otherwise wait for two entries.
+    /// </summary>
+    /// <returns>Null: the caller has nothing to send.</returns>
+    private Batch? Gather(Line line)
+    {
+        line.Begin();
+        _ = ThreadPool.UnsafeQueueUserWorkItem(held => _ = SendAsync(Next(held)), line, preferLocal: false);
+        return null;
+    }
+
+    /// <summary>
     /// Sends a batch, then what waits by then, until nothing does. Never throws: the callers that wait get the error.
     /// </summary>
-    private async Task SendAsync(Batch first)
+    private async Task SendAsync(Batch? first)
     {
         for (Batch? batch = first; batch is not null; batch = Next(batch.Line))
         {
@@ -206,8 +221,8 @@ internal sealed class LeaseRenewals(
         }
 
         waiting -= batch.Count;
-        line.UnderWay++;
-        line.Since = Environment.TickCount64;
+        isCrowded = batch.Count > 1;
+        line.Begin();
         return new Batch(line, batch);
     }
 
@@ -245,9 +260,15 @@ internal sealed class LeaseRenewals(
         public int UnderWay { get; set; }
 
         /// <summary>When its newest entry went.</summary>
-        public long Since { get; set; }
+        public long Since { get; private set; }
 
         public bool IsInTurn { get; set; }
+
+        public void Begin()
+        {
+            UnderWay++;
+            Since = Environment.TickCount64;
+        }
     }
 
     private sealed record Batch(Line Line, SortedDictionary<long, TaskCompletionSource<LeaseRenewal>> Leases);
