@@ -238,7 +238,7 @@ public sealed class RaftNode : IRaftNode
         {
             call.CancelWith(Abandoning(new ProposalAbandoned(request), cancellationToken));
         }
-        if (!host.TryPost(new ProposalRequested(request), payload.Length))
+        if (!host.TryWrite(new ProposalRequested(request), payload.Length))
         {
             call.Fail(host.Refusal());
         }
@@ -263,7 +263,7 @@ public sealed class RaftNode : IRaftNode
         {
             call.CancelWith(Abandoning(new ReadAbandoned(request), cancellationToken));
         }
-        if (!host.TryPost(new ReadRequested(request), 0))
+        if (!host.TryRead(new ReadRequested(request)))
         {
             call.Fail(host.Refusal());
         }

@@ -24,6 +24,17 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
     /// <summary>A caller's event; false: full, or closed.</summary>
     public bool TryPost(ReplicaEvent happened, long size)
     {
+        if (!TryAdd(happened, size))
+        {
+            return false;
+        }
+        signal.Set();
+        return true;
+    }
+
+    /// <summary>As <see cref="TryPost"/>, but the loop is not woken: <see cref="CallerEntrance"/> sees to that.</summary>
+    public bool TryAdd(ReplicaEvent happened, long size)
+    {
         lock (gate)
         {
             if (closed || IsFull)
@@ -32,9 +43,8 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
             }
             Fill(happened);
             bytes += size;
+            return true;
         }
-        signal.Set();
-        return true;
     }
 
     /// <summary>Something waits for the loop.</summary>
@@ -98,7 +108,7 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
         }
     }
 
-    /// <summary>Whoever runs the loop: takes everything, in order; <paramref name="empty"/> is filled next.</summary>
+    /// <summary>The thread that runs the loop takes everything, in order; <paramref name="empty"/> is filled next.</summary>
     public List<ReplicaEvent> TakeAll(List<ReplicaEvent> empty)
     {
         lock (gate)

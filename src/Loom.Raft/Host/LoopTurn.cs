@@ -59,7 +59,7 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
             wake.Set();
             return;
         }
-        // Whoever has the turn looks for news after giving it back, so none is left lying.
+        // The thread that has the turn looks for news after giving it back, so none is left lying.
         for (int steps = 0; inbox.HasNews; steps++)
         {
             if (steps == most || isWanted)
@@ -102,7 +102,7 @@ internal sealed class LoopTurn(Signal wake, Inbox inbox)
         Release();
     }
 
-    /// <summary>The loop's thread: nobody else runs it any more.</summary>
+    /// <summary>The loop's thread: no other thread runs it any more.</summary>
     public void Close()
     {
         isOpen = false;

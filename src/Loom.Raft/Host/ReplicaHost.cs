@@ -96,6 +96,13 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     /// <summary>False: the inbox is full, or closed.</summary>
     public bool TryPost(ReplicaEvent happened, long bytes) => context.Inbox.TryPost(happened, bytes);
 
+    /// <inheritdoc cref="TryPost"/>
+    public bool TryWrite(ProposalRequested write, long bytes) =>
+        context.Writes.TryEnter(write, bytes);
+
+    /// <inheritdoc cref="TryPost"/>
+    public bool TryRead(ReadRequested read) => context.Reads.TryEnter(read, 0);
+
     /// <summary>For a call that the inbox did not take: the inbox is full, or the member has stopped.</summary>
     public RaftException Refusal() =>
         CallErrors.Of(

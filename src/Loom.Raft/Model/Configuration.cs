@@ -22,7 +22,18 @@ public sealed record Configuration(
     public int FeatureLevel { get; init; } = Model.FeatureLevel.First;
 
     /// <summary>The member with this id, or null.</summary>
-    public Member? Find(MemberId id) => Members.FirstOrDefault(m => m.Id == id);
+    public Member? Find(MemberId id)
+    {
+        for (int i = 0; i < Members.Count; i++)
+        {
+            if (Members[i].Id == id)
+            {
+                return Members[i];
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>True while a joint change is under way.</summary>
     public bool IsJoint => OutgoingVoters.Count > 0;

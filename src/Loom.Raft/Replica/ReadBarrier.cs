@@ -29,6 +29,9 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>When <see cref="Sweep"/> is due.</summary>
     public long SweepAt { get; private set; } = long.MaxValue;
 
+    /// <summary>A round is out. Requests that come now wait for its answer.</summary>
+    public bool IsAsking => outstanding;
+
     public void Submit(long now, ReadRequest request, RaftErrorCode gate)
     {
         RaftErrorCode refusal =

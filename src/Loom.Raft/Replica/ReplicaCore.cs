@@ -21,6 +21,7 @@ internal sealed class ReplicaCore
     private readonly ConsensusDriver consensus;
     private readonly Forwarder forwarder;
     private readonly Proposer proposer;
+    private readonly ReadBarrier reads;
     private readonly CallGate gate;
     private readonly ReplicaCalls calls;
     private readonly MembershipRequests changes;
@@ -46,7 +47,7 @@ internal sealed class ReplicaCore
         forwarder = new Forwarder(options, log, effects.Forward, random.Next());
         proposer = new Proposer(options, forwarder, effects.Proposals, random.Next());
         applyQueue = new ApplyQueue(options, log, proposer, effects.Apply, opened);
-        ReadBarrier reads = new(options, effects.Reads);
+        reads = new ReadBarrier(options, effects.Reads);
         consensus = new ConsensusDriver(core, log, reads, applyQueue, effects);
 
         exchange = new StateExchange(options.Id, effects.Control);
@@ -123,6 +124,9 @@ internal sealed class ReplicaCore
 
     /// <summary>Where the writes come from that this leader has taken.</summary>
     public IReadOnlyDictionary<MemberId, long> WriteOrigins => origins.Counts;
+
+    /// <inheritdoc cref="ReadBarrier.IsAsking"/>
+    public bool IsAskingForReads => reads.IsAsking;
 
     /// <summary>Why this replica failed, or null.</summary>
     public Exception? Failure => effects.Failure;

@@ -37,7 +37,7 @@ internal sealed class StatusPicture(
 
         List<MemberId> missing = [];
         core.MissingVoters(missing);
-        if (core.Role == RaftRole.Leader)
+        if (core.Role == RaftRole.Leader && (fitness.CommitHangs || fitness.DiskHangs))
         {
             missing.AddRange(WithHungDisks().Except(missing).ToArray());
         }
@@ -107,8 +107,13 @@ internal sealed class StatusPicture(
     {
         IReadOnlyList<Member> members = core.Configuration.Members;
         List<CutLink> cuts = [];
-        foreach (PeerView peer in peers.Where(peer => peer.Hears != 0 && peer.Match >= core.Configurations[^1].Index))
+        foreach (PeerView peer in peers)
         {
+            if (peer.Hears == 0 || peer.Match < core.Configurations[^1].Index)
+            {
+                continue;
+            }
+
             for (int i = 0; i < members.Count; i++)
             {
                 MemberId other = members[i].Id;
@@ -120,7 +125,7 @@ internal sealed class StatusPicture(
             }
         }
 
-        return [.. cuts.Distinct()];
+        return cuts.Count == 0 ? [] : [.. cuts.Distinct()];
     }
 
     private NodeRole RoleHere() =>

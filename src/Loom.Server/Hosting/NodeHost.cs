@@ -28,7 +28,7 @@ internal sealed class NodeHost
     /// </summary>
     private static readonly TimeSpan StoreShare = TimeSpan.FromMilliseconds(2800);
     private static readonly TimeSpan HandOverLimit = TimeSpan.FromMilliseconds(900);
-    private static readonly TimeSpan FailurePoll = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FailurePoll = TimeSpan.FromSeconds(1);
 
     private readonly ServeSettings settings;
     private readonly Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomStore>> open;

@@ -50,9 +50,27 @@ internal sealed class CountersTests
         Assert.That(flying.Select(m => m.To.Value), Is.EqualTo([1UL, 1UL, 1UL]), "one match of each follower");
     }
 
-    private void Start(int roundTrip, string datacenters)
+    [TestCase(2, PlacementGoal.Majority, true)]
+    [TestCase(4, PlacementGoal.Majority, false, Description = "a standby")]
+    [TestCase(2, PlacementGoal.TwoDatacenters, false, Description = "in the leader's datacenter")]
+    [TestCase(3, PlacementGoal.TwoDatacenters, true)]
+    public void A_read_needs_no_round_if_its_sender_and_the_leader_are_a_quorum(
+        int sender,
+        PlacementGoal goal,
+        bool isQuorum
+    )
     {
-        Configuration configuration = Clusters.Of(3, 1, PlacementGoal.Majority, datacenters.Split(' '));
+        Start(roundTrip: 20, "a a c b", goal);
+        Step(nodes[sender - 1], new ReadIndexRequested(1));
+        Settle(m => m.Kind != MessageKind.Heartbeat);
+        Assert.That(reads, Has.Count.EqualTo(isQuorum ? 1 : 0));
+        Settle(_ => true);
+        Assert.That(reads.Single().Index, Is.EqualTo(1));
+    }
+
+    private void Start(int roundTrip, string datacenters, PlacementGoal goal = PlacementGoal.Majority)
+    {
+        Configuration configuration = Clusters.Of(3, 1, goal, datacenters.Split(' '));
         nodes = [.. configuration.Members.Select(m => new CoreNode(m.Id, configuration, OptionsOf, now))];
         Step(nodes[0], Wake.Instance);
         Settle(_ => true);

@@ -44,6 +44,36 @@ public sealed class LoopTurnTests
     }
 
     [Test]
+    public void A_caller_wakes_the_loop_only_if_no_step_is_coming([Values] bool isStepComing)
+    {
+        Signal own = new();
+        CallerEntrance entrance = new(own, new Inbox(own)) { IsStepComing = isStepComing };
+
+        Assert.That(entrance.TryEnter(new HandOver(default), 0));
+        Assert.That(own.Wait(0), Is.Not.EqualTo(isStepComing));
+    }
+
+    /// <summary>Method: the call comes in the last moment, when the promised step has emptied the inbox already.</summary>
+    [Test]
+    public void A_call_that_has_just_missed_its_step_gets_another_one()
+    {
+        CallerEntrance entrance = new(wake, inbox) { IsStepComing = true };
+        Thread loop = StartLoop(() =>
+        {
+            Step();
+            if (taken == 1)
+            {
+                _ = entrance.TryEnter(new HandOver(default), 0);
+                entrance.IsStepComing = false;
+            }
+        });
+        turn.Bring(Awake.Instance);
+
+        Assert.That(() => Interlocked.Read(ref taken), Is.EqualTo(2).After(60_000, 1));
+        Stop(loop);
+    }
+
+    [Test]
     public void The_loop_s_thread_is_there_in_time_although_another_one_set_the_time()
     {
         TaskCompletionSource inTime = new();
