@@ -5,8 +5,8 @@ using NUnit.Framework;
 namespace Loom.Simulation.Tests;
 
 /// <summary>
-/// Some rules of E9 matter only where logs have parted in a certain way, which seeds rarely draw. The unit tests build
-/// those logs by hand, and must fail when the rule is broken.
+/// Some rules of E9 matter only after a certain order of messages, which seeds rarely draw. The unit tests build
+/// that order by hand, and must fail when the rule is broken.
 /// </summary>
 internal sealed class CounterMutationTests
 {
@@ -19,6 +19,15 @@ internal sealed class CounterMutationTests
     {
         Mutations.Active = mutation;
         Assert.Throws<AssertionException>(new CommitCounterTests().Reports_of_a_former_term_do_not_count);
+    }
+
+    [Test]
+    public void A_count_that_the_leader_did_not_allow_is_caught()
+    {
+        Mutations.Active = "E9-count-unmarked";
+        Assert.Throws<AssertionException>(
+            new CommitCounterTests().Nothing_is_counted_or_reported_unless_the_leader_names_counters
+        );
     }
 
     [TestCase("E9-report-term-of-entry")]
