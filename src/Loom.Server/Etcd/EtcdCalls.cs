@@ -1,8 +1,8 @@
+using Loom.Server.Counting;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Loom.Server.Etcd.Translation;
-using Loom.Server.Metrics;
 using Loom.Store;
 
 namespace Loom.Server.Etcd;

@@ -1,3 +1,4 @@
+using Loom.Server.Counting;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;

@@ -1,3 +1,4 @@
+using Loom.Server.Counting;
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;

@@ -1,3 +1,4 @@
+using Loom.Server.Counting;
 using Loom.Server.Health;
 using Loom.Store;
 

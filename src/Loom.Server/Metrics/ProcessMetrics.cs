@@ -1,3 +1,4 @@
+using Loom.Server.Counting;
 using System.Diagnostics;
 
 namespace Loom.Server.Metrics;

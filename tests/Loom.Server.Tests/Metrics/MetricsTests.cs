@@ -1,3 +1,4 @@
+using Loom.Server.Counting;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text.RegularExpressions;

@@ -5,7 +5,7 @@ using NUnit.Framework;
 namespace Loom.Simulation.Tests;
 
 /// <summary>
-/// Some rules of E9 matter only after a certain order of messages, which seeds rarely draw. The unit tests build
+/// Some rules of E9 and R1 matter only after a certain order of messages, which seeds rarely draw. The unit tests build
 /// that order by hand, and must fail when the rule is broken.
 /// </summary>
 internal sealed class CounterMutationTests
@@ -19,6 +19,19 @@ internal sealed class CounterMutationTests
     {
         Mutations.Active = mutation;
         Assert.Throws<AssertionException>(new CommitCounterTests().Reports_of_a_former_term_do_not_count);
+    }
+
+    [Test]
+    public void A_read_that_a_standby_confirms_is_caught()
+    {
+        Mutations.Active = "R1-any-sender-confirms";
+        Assert.Throws<AssertionException>(() =>
+            new CountersTests().A_read_needs_no_round_if_its_sender_and_the_leader_are_a_quorum(
+                sender: 4,
+                Raft.PlacementGoal.Majority,
+                isQuorum: false
+            )
+        );
     }
 
     [Test]

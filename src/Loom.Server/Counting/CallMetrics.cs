@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace Loom.Server.Metrics;
+namespace Loom.Server.Counting;
 
 /// <summary>
 /// Counts calls as go-grpc-prometheus does, which etcd uses: started and handled by service, method and code, and with
