@@ -20,11 +20,16 @@ internal sealed class CheckpointTaker(
     private readonly object gate = new();
     private long newest = newestIndex;
     private long underWay;
+    private long appliedAt;
     private RunningTime takes;
     private bool failed;
 
     /// <summary>Applier thread: entries were applied, and the bytes of their bodies.</summary>
-    public void Applied(int entries, long bytes) => pace.Applied(entries, bytes);
+    public void Applied(int entries, long bytes)
+    {
+        pace.Applied(entries, bytes);
+        appliedAt = now();
+    }
 
     /// <summary>Applier thread, between two works.</summary>
     public void TakeIfDue(long at)
@@ -42,7 +47,7 @@ internal sealed class CheckpointTaker(
                 return;
             }
         }
-        if (pace.IsDue(at) || (pace.MayBegin(at) && applier.WantsCheckpoint))
+        if (pace.IsDue(at) || pace.IsDueAtRest(at - appliedAt) || (pace.MayBegin(at) && applier.WantsCheckpoint))
         {
             _ = Begin(at);
         }

@@ -16,6 +16,12 @@ internal sealed class CheckpointPace(long now, long maxEntries)
     /// <summary>Least time between checkpoints of which the machine wants the second.</summary>
     public const long MinAge = 2_000_000_000;
 
+    /// <summary>So long without an entry, and the member rests.</summary>
+    public const long Rest = 500_000_000;
+
+    /// <summary>Bodies whose replay takes long enough to be worth a checkpoint at rest.</summary>
+    public const long BytesAtRest = 1L << 20;
+
     private long begunAt = now;
     private long bytes;
     private long entries;
@@ -34,6 +40,9 @@ internal sealed class CheckpointPace(long now, long maxEntries)
 
     public bool IsDue(long now) =>
         entries >= maxEntries || bytes >= MaxBytes || (entries > 0 && now - begunAt >= MaxAge);
+
+    /// <summary>After a burst of writes a checkpoint delays no write, and a restart need not replay the burst.</summary>
+    public bool IsDueAtRest(long sinceLastEntry) => bytes >= BytesAtRest && sinceLastEntry >= Rest;
 
     /// <summary>A checkpoint of everything applied so far was begun.</summary>
     public void Begun(long now)

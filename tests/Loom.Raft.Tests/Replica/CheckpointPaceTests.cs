@@ -33,6 +33,19 @@ internal sealed class CheckpointPaceTests
     }
 
     [Test]
+    public void A_rest_makes_one_due_only_after_a_burst_and_only_once()
+    {
+        CheckpointPace pace = new(0, 10);
+        pace.Applied(1, CheckpointPace.BytesAtRest - 1);
+        Assert.That(pace.IsDueAtRest(CheckpointPace.Rest), Is.False);
+        pace.Applied(1, 1);
+        Assert.That(pace.IsDueAtRest(CheckpointPace.Rest - 1), Is.False);
+        Assert.That(pace.IsDueAtRest(CheckpointPace.Rest), Is.True);
+        pace.Begun(Second);
+        Assert.That(pace.IsDueAtRest(CheckpointPace.Rest), Is.False);
+    }
+
+    [Test]
     public void A_checkpoint_that_was_begun_starts_the_count_again()
     {
         CheckpointPace pace = new(0, 10);
