@@ -54,4 +54,7 @@ internal sealed record RaftCoreOptions
     /// <see cref="RaftCore.MayVote"/>.
     /// </summary>
     public bool MayVote { get; init; } = true;
+
+    /// <summary>At this start every other voter said that it knows no leader, so there is none to wait for (E2).</summary>
+    public bool FoundNoLeader { get; init; }
 }

@@ -11,12 +11,13 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     /// <summary>
     /// At the start. In a cluster that never elected a leader, a campaign disturbs no leader. So its members campaign
     /// in turn at once and do not wait for the election timeout. A single voter does not wait either: it needs no other
-    /// vote.
+    /// vote. Nor does a member that found all voters without a leader. If they have elected one since, they ignore its
+    /// pre-vote.
     /// </summary>
     public void AwaitFirstLeader()
     {
         bool alone = state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self));
-        if (state.MayCampaign && (state.Term == 0 || alone))
+        if (state.MayCampaign && (state.Term == 0 || alone || state.Options.FoundNoLeader))
         {
             timer.Hurry(Rank(except: MemberId.None));
         }

@@ -140,6 +140,18 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
+    /// <summary>Every other voter has answered, and no answer so far named a leader.</summary>
+    public bool FoundNoLeader
+    {
+        get
+        {
+            lock (gate)
+            {
+                return AnsweredByAll && !answers.NamedALeader;
+            }
+        }
+    }
+
     /// <summary>Grows when <see cref="Targets"/> changes.</summary>
     public long TargetsVersion
     {

@@ -24,6 +24,9 @@ internal sealed class PeerAnswers(
     /// </summary>
     public string? Accusation { get; private set; }
 
+    /// <summary>A peer has answered that it follows a leader, or leads.</summary>
+    public bool NamedALeader { get; private set; }
+
     /// <summary>The peer has said what it thinks of this directory.</summary>
     public bool Has(MemberId peer) => answered.Contains(peer);
 
@@ -35,6 +38,7 @@ internal sealed class PeerAnswers(
             : answer.Verdict is HelloVerdict.Accepted or HelloVerdict.Forming or HelloVerdict.Unavailable
                 ? JudgedHere(peer, answer)
             : RefusedThere(peer, answer);
+        NamedALeader |= !answer.Self.Leader.IsNone;
         if (answered.Add(peer))
         {
             changed.Set();

@@ -141,6 +141,7 @@ internal sealed class ReplicaOpening(
                 HeartbeatNanoseconds = context.Options.HeartbeatInterval.Ticks * 100,
                 ElectionTimeoutNanoseconds = context.Options.ElectionTimeout.Ticks * 100,
                 MayVote = identity.MayVoteIn(from.Configurations[^1].Configuration),
+                FoundNoLeader = peers.Formation.FoundNoLeader,
             },
             from.Log,
             from.HardState,

@@ -217,6 +217,7 @@ internal sealed class Transcript
                         AppendBytes = Option("append", 256 << 10),
                         UncommittedBytes = Option("uncommitted", 64 << 20),
                         SnapshotPinNanoseconds = Option("pin", 600_000) * Millisecond,
+                        FoundNoLeader = Option("leaderless", 0) == 1,
                     },
                     now
                 )),

@@ -35,6 +35,20 @@ public sealed class AdmissionTests
     }
 
     [Test]
+    public void A_member_finds_no_leader_only_when_all_voters_have_answered_and_none_names_one(
+        [Values] bool southFollows
+    )
+    {
+        west.Formation.Report(MemberId.None, 10);
+        south.Formation.Report(southFollows ? west.Id : MemberId.None, 10);
+        east.Boot();
+        _ = east.Dial(west);
+        Assert.That(east.Formation.FoundNoLeader, Is.False, "south may lead");
+        _ = east.Dial(south);
+        Assert.That(east.Formation.FoundNoLeader, Is.EqualTo(!southFollows));
+    }
+
+    [Test]
     public void An_emptied_directory_joins_under_a_new_id_once_a_quorum_of_the_others_is_heard()
     {
         MemberId old = east.Id;
