@@ -130,12 +130,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         OpenedRecords opened = directory.Open(origin, stored =>
         {
             kept = StateHeader.Decode(stored.State.Span);
-            return rebuilt = new IndexRebuild(
-                kept.State.Revision,
-                kept.State.CompactRevision,
-                kept.Content,
-                kept.State.Leases
-            );
+            return rebuilt = new IndexRebuild(kept);
         });
         if (opened.State is not { } found)
         {

@@ -21,25 +21,34 @@ internal sealed partial class KeyIndex
         public Loader() => leaf = new(index.building);
 
         /// <summary>Stores a key ahead of its turn, where the index will keep it.</summary>
-        public ulong Store(ReadOnlySpan<byte> key) => index.keys.Add(key);
+        /// <returns>Its number. Numbers count from 0 as long as no key was dropped.</returns>
+        public int Store(ReadOnlySpan<byte> key) => index.entries.Add(new KeyEntry { Key = index.keys.Add(key) });
 
         /// <summary>A stored key.</summary>
-        public ReadOnlySpan<byte> Stored(ulong key) => index.keys.Get(key);
+        public ReadOnlySpan<byte> Stored(int number) => index.keys.Get(index.entries[number].Key);
+
+        /// <summary>The entry of a stored key. Until the key is added, all fields but the key are the caller's.</summary>
+        public ref KeyEntry Draft(int number) => ref index.entries[number];
 
         /// <summary>Gives back a stored key that is not to be added.</summary>
-        public void Drop(ulong key) => index.keys.Free(key);
+        public void Drop(int number)
+        {
+            index.keys.Free(index.entries[number].Key);
+            index.entries.Free(number);
+        }
 
         /// <summary>A key above every one added before, and its versions, oldest first; at least one.</summary>
         public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<KeyVersion> versions) => Add(Store(key), versions);
 
         /// <summary>As above, of a stored key.</summary>
-        public void Add(ulong stored, ReadOnlySpan<KeyVersion> versions)
+        public void Add(int number, ReadOnlySpan<KeyVersion> versions)
         {
-            ReadOnlySpan<byte> key = Stored(stored);
+            ReadOnlySpan<byte> key = Stored(number);
             KeyVersion head = versions[^1];
-            KeyEntry entry = new()
+            ref KeyEntry entry = ref index.entries[number];
+            entry = new()
             {
-                Key = stored,
+                Key = entry.Key,
                 Head = new(head.At, head.IsDeleted),
                 Create = head.Create,
                 Version = head.Version,
@@ -71,7 +80,7 @@ internal sealed partial class KeyIndex
                 leaf.Count == 0 || index.KeyOf(leaf, leaf.Count - 1).SequenceCompareTo(key) < 0,
                 "keys come in ascending order"
             );
-            leaf.Insert(leaf.Count, index.entries.Add(entry), KeyLeaf.PrintOf(key));
+            leaf.Insert(leaf.Count, number, KeyLeaf.PrintOf(key));
             leaf.Live += head.IsDeleted ? 0 : 1;
             leaf.Histories += entry.HasHistory ? 1 : 0;
             if (leaf.Count == Fill)

@@ -86,12 +86,7 @@ internal sealed class CheckpointExamination(string path, ulong cluster, MemberId
     private void ScanRecords(string name, CheckpointFile file, StateHeader header)
     {
         string log = Path.Combine(RecordGenerations.PathOf(path, file.Generation), FasterRecordStore.FileName);
-        IndexRebuild rebuild = new(
-            header.State.Revision,
-            header.State.CompactRevision,
-            header.Content,
-            header.State.Leases
-        );
+        IndexRebuild rebuild = new(header);
         new RecordLogScan(log, file.PageBytes, file.SegmentBytes, LogExtent.Of(name, file.Log)).Run(rebuild);
         rebuild.Finish();
     }

@@ -31,9 +31,10 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     // Dirty and modified are FASTER's own notes without meaning here; any other flag is none that a record of ours has.
     private const ulong Known = Previous | Valid | InNewVersion | (1UL << 59) | (1UL << 62);
 
-    private readonly List<(long Address, uint Chain)> starts = [];
-    private readonly List<int> linked = [];
-    private readonly List<long> links = [];
+    // The records of each page. Small arrays: one list of all would be copied again and again while it grows.
+    private readonly List<Start[]> pages = [];
+    private readonly List<Start> starts = [];
+    private readonly List<(long From, long To, uint Chain)> links = [];
 
     /// <summary>Told where each record stands that is shown to the rebuild.</summary>
     public Action<RecordKey, long>? Found { get; init; }
@@ -48,6 +49,8 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
             Span<byte> page = buffer.AsSpan(0, (int)(pageEnd - at));
             Read(at, page);
             ScanPage(at, page, pageEnd == extent.End, rebuild);
+            pages.Add([.. starts]);
+            starts.Clear();
             at = pageEnd;
         }
 
@@ -132,11 +135,11 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
         ulong hash = (ulong)stored.GetHashCode64(ref stored);
 
         // What all keys of one chain have in common, whatever the size of the hash table: the tag and the lowest bits.
-        starts.Add((address, (uint)((hash >> 50) << 8) | (uint)(hash & 0xFF)));
+        uint chain = (uint)((hash >> 50) << 8) | (uint)(hash & 0xFF);
+        starts.Add(new Start((int)(address % pageBytes), chain));
         if (previous >= extent.Begin)
         {
-            linked.Add(starts.Count - 1);
-            links.Add(previous);
+            links.Add((address, previous, chain));
         }
     }
 
@@ -145,15 +148,21 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     /// </summary>
     private void CheckLinks()
     {
-        for (int i = 0; i < links.Count; i++)
+        foreach ((long from, long to, uint chain) in links)
         {
-            (long address, uint chain) = starts[linked[i]];
-            int found = starts.BinarySearch((links[i], 0), ByAddress.Instance);
-            if (links[i] >= address || found < 0 || starts[found].Chain != chain)
+            if (to >= from || ChainAt(to) != chain)
             {
-                throw Damaged(address, $"the record leads on to {links[i]}, where none of its chain is");
+                throw Damaged(from, $"the record leads on to {to}, where none of its chain is");
             }
         }
+    }
+
+    /// <summary>Of an address that was scanned. Null: no record begins there.</summary>
+    private uint? ChainAt(long address)
+    {
+        Start[] page = pages[(int)((address / pageBytes) - (extent.Begin / pageBytes))];
+        int found = page.AsSpan().BinarySearch(new Start((int)(address % pageBytes), 0));
+        return found < 0 ? null : page[found].Chain;
     }
 
     private void Read(long address, Span<byte> target)
@@ -177,12 +186,10 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     private CheckpointDamagedException Damaged(long address, string what) =>
         new($"{path}.{address / segmentBytes}", address % segmentBytes, what);
 
-    private sealed class ByAddress : IComparer<(long Address, uint Chain)>
+    /// <summary>Where a record begins in its page, and which chain it belongs to.</summary>
+    private readonly record struct Start(int Offset, uint Chain) : IComparable<Start>
     {
-        public static readonly ByAddress Instance = new();
-
-        public int Compare((long Address, uint Chain) x, (long Address, uint Chain) y) =>
-            x.Address.CompareTo(y.Address);
+        public int CompareTo(Start other) => Offset.CompareTo(other.Offset);
     }
 }
 

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Loom.Raft;
-using Loom.Shared;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;
@@ -10,21 +9,36 @@ namespace Loom.Store.State;
 /// may still be among them, or not: per key the result is what compaction at the compacted revision leaves (S2), so
 /// that it does not depend on what was trimmed before.
 /// </summary>
-/// <param name="revision">The revision of the checkpoint.</param>
-/// <param name="compactRevision">The compacted revision, or -1.</param>
-/// <param name="expected">The sums over the state when the checkpoint was taken (S5): nothing is missing, and nothing
-/// has come back.</param>
-/// <param name="leases">The leases of the checkpoint; which keys they have is in the records.</param>
-internal sealed class IndexRebuild(long revision, long compactRevision, ContentSums expected, AllLeases leases)
-    : IRecordRebuild
+/// <remarks>
+/// Fresh memory is most of what a start costs. So the newest change of a key is kept at once in the entry that the index
+/// will use. Until <see cref="Finish"/>, <see cref="KeyEntry.Older"/> leads to the key's other changes in a list here.
+/// </remarks>
+internal sealed class IndexRebuild : IRecordRebuild
 {
-    private readonly List<LoadedKey> keys = [];
-    private readonly List<LoadedChange> changes = [];
+    private const int None = -1;
+
+    private readonly long revision;
+    private readonly long compactRevision;
+    private readonly ContentSums expected;
+    private readonly AllLeases leases;
+    private readonly FoundKeys keys;
+    private readonly Dictionary<int, long> leaseOfKey = [];
+    private readonly List<LoadedChange> older = [];
     private readonly List<LoadedChange> gathered = [];
     private readonly KeyIndex.Loader loader = new();
     private readonly List<(ReadOnlyMemory<byte> Key, long Lease)> attached = [];
     private readonly SortedDictionary<RecordKey, int> pieces = [];
-    private int[] buckets = new int[1024];
+
+    /// <param name="header">
+    /// Of the checkpoint. Its sums must come out (S5): nothing is missing, and nothing has come back. Which keys its leases
+    /// have is in the records.
+    /// </param>
+    public IndexRebuild(StateHeader header)
+    {
+        (revision, compactRevision) = (header.State.Revision, header.State.CompactRevision);
+        (expected, leases) = (header.Content, header.State.Leases);
+        keys = new FoundKeys(loader, header.LiveKeys);
+    }
 
     /// <summary>The index, after <see cref="Finish"/>.</summary>
     public KeyIndex Index { get; private set; } = null!;
@@ -63,29 +77,17 @@ internal sealed class IndexRebuild(long revision, long compactRevision, ContentS
             );
         }
 
-        int id = Find(header.Key);
-        ref LoadedKey key = ref CollectionsMarshal.AsSpan(keys)[id];
-        changes.Add(
-            new LoadedChange(new KeyChange(at, header.IsTombstone), RecordPieces.MarkOf(at, record), key.Changes)
-        );
-        key.Changes = changes.Count - 1;
-        if (at.CompareTo(key.Newest) > 0)
-        {
-            key.Newest = at;
-            key.Create = header.IsTombstone ? 0 : header.Create;
-            key.Version = header.IsTombstone ? 0 : header.Version;
-            key.Lease = header.IsTombstone ? 0 : header.Lease;
-        }
+        Note(header, new KeyChange(at, header.IsTombstone), RecordPieces.MarkOf(at, record));
     }
 
     /// <inheritdoc/>
     public void Finish()
     {
         List<KeyVersion> versions = [];
-        foreach (int id in InKeyOrder())
+        foreach (int id in keys.InKeyOrder())
         {
-            LoadedKey key = keys[id];
-            Gather(key.Changes);
+            ref readonly KeyEntry key = ref loader.Draft(id);
+            Gather(key);
             versions.Clear();
             for (int i = Trimmed(); i < gathered.Count; i++)
             {
@@ -96,15 +98,15 @@ internal sealed class IndexRebuild(long revision, long compactRevision, ContentS
 
             if (versions.Count == 0)
             {
-                loader.Drop(key.Stored);
+                loader.Drop(id);
                 continue;
             }
 
-            loader.Add(key.Stored, CollectionsMarshal.AsSpan(versions));
+            loader.Add(id, CollectionsMarshal.AsSpan(versions));
             Content.Add(CollectionsMarshal.AsSpan(versions));
-            if (key.Lease != 0)
+            if (leaseOfKey.TryGetValue(id, out long lease))
             {
-                attached.Add((KeyOf(id).ToArray(), key.Lease));
+                attached.Add((KeyOf(id).ToArray(), lease));
             }
         }
 
@@ -136,111 +138,47 @@ internal sealed class IndexRebuild(long revision, long compactRevision, ContentS
         }
     }
 
-    /// <summary>Number of a key; a new one gets the next.</summary>
-    private int Find(ReadOnlySpan<byte> key)
+    private void Note(in RecordHeader header, KeyChange change, RecordMark mark)
     {
-        uint hash = Crc32C.Append(Crc32C.Start, key);
-        Span<LoadedKey> known = CollectionsMarshal.AsSpan(keys);
-        int place = (int)hash & (buckets.Length - 1);
-        for (; buckets[place] != 0; place = (place + 1) & (buckets.Length - 1))
+        int id = keys.Find(header.Key, out bool isNew);
+        ref KeyEntry key = ref loader.Draft(id);
+        if (!isNew && change.At.CompareTo(key.Head.At) <= 0)
         {
-            ref LoadedKey other = ref known[buckets[place] - 1];
-            if (other.Hash == hash && loader.Stored(other.Stored).SequenceEqual(key))
-            {
-                return buckets[place] - 1;
-            }
+            key.Older = AddOlder(new LoadedChange(change, mark, key.Older));
+            return;
         }
 
-        keys.Add(
-            new LoadedKey
-            {
-                Stored = loader.Store(key),
-                Hash = hash,
-                Changes = -1,
-                Newest = new(0, -1),
-            }
-        );
-        buckets[place] = keys.Count;
-        if (2 * keys.Count > buckets.Length)
+        key.Older = isNew ? None : AddOlder(new LoadedChange(key.Head, key.Mark, key.Older));
+        (key.Head, key.Mark) = (change, mark);
+        (key.Create, key.Version) = header.IsTombstone ? (0, 0) : (header.Create, header.Version);
+        if (!header.IsTombstone && header.Lease != 0)
         {
-            Grow();
+            leaseOfKey[id] = header.Lease;
         }
-
-        return keys.Count - 1;
-    }
-
-    private void Grow()
-    {
-        buckets = new int[2 * buckets.Length];
-        Span<LoadedKey> known = CollectionsMarshal.AsSpan(keys);
-        for (int id = 0; id < known.Length; id++)
+        else if (!isNew)
         {
-            int place = (int)known[id].Hash & (buckets.Length - 1);
-            while (buckets[place] != 0)
-            {
-                place = (place + 1) & (buckets.Length - 1);
-            }
-
-            buckets[place] = id + 1;
+            leaseOfKey.Remove(id);
         }
     }
 
-    /// <summary>
-    /// Sorts by the eight bytes after what all keys have in common, then what those leave equal by the keys themselves.
-    /// </summary>
-    private int[] InKeyOrder()
+    private int AddOlder(LoadedChange change)
     {
-        int[] order = new int[keys.Count];
-        ulong[] words = new ulong[keys.Count];
-        int common = CommonBytes();
-        for (int id = 0; id < order.Length; id++)
-        {
-            order[id] = id;
-            words[id] = KeyBranch.Discriminator(KeyOf(id), common);
-        }
-
-        Array.Sort(words, order);
-        for (int from = 0; from < order.Length; )
-        {
-            int to = from + 1;
-            while (to < order.Length && words[to] == words[from])
-            {
-                to++;
-            }
-
-            if (to - from > 1)
-            {
-                order.AsSpan(from, to - from).Sort((a, b) => KeyOf(a).SequenceCompareTo(KeyOf(b)));
-            }
-
-            from = to;
-        }
-
-        return order;
+        older.Add(change);
+        return older.Count - 1;
     }
 
-    private int CommonBytes()
-    {
-        int common = keys.Count == 0 ? 0 : KeyOf(0).Length;
-        for (int id = 1; id < keys.Count && common > 0; id++)
-        {
-            common = Math.Min(common, KeyOf(0).CommonPrefixLength(KeyOf(id)));
-        }
-
-        return common;
-    }
-
-    private ReadOnlySpan<byte> KeyOf(int id) => loader.Stored(keys[id].Stored);
+    private ReadOnlySpan<byte> KeyOf(int id) => loader.Stored(id);
 
     /// <summary>The changes of a key, oldest first, each once.</summary>
-    private void Gather(int last)
+    private void Gather(in KeyEntry key)
     {
         gathered.Clear();
+        gathered.Add(new LoadedChange(key.Head, key.Mark, key.Older));
         bool descends = true;
-        for (int at = last; at >= 0; at = gathered[^1].Next)
+        for (int at = key.Older; at != None; at = gathered[^1].Next)
         {
-            LoadedChange change = changes[at];
-            descends &= gathered.Count == 0 || change.CompareTo(gathered[^1]) < 0;
+            LoadedChange change = older[at];
+            descends &= change.CompareTo(gathered[^1]) < 0;
             gathered.Add(change);
         }
 
@@ -286,23 +224,12 @@ internal sealed class IndexRebuild(long revision, long compactRevision, ContentS
     private static LoomException Damaged(string what) =>
         new(LoomErrorCode.Corruption, $"LOOM1020: the records do not belong to their checkpoint: {what}.");
 
-    private struct LoadedKey
-    {
-        public ulong Stored;
-        public uint Hash;
-        public int Changes;
-        public RecordKey Newest;
-        public long Create;
-        public long Version;
-        public long Lease;
-    }
-
     private readonly struct LoadedChange(KeyChange change, RecordMark mark, int next) : IComparable<LoadedChange>
     {
         public readonly KeyChange Change = change;
         public readonly RecordMark Mark = mark;
 
-        /// <summary>The change of the same key that was added before, or -1.</summary>
+        /// <summary>The change of the same key that was added before, or <see cref="None"/>.</summary>
         public readonly int Next = next;
 
         public int CompareTo(LoadedChange other) => Change.At.CompareTo(other.Change.At);

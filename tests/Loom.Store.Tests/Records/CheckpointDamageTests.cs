@@ -193,12 +193,7 @@ internal sealed class CheckpointDamageTests
     private static bool Accepts(CheckpointFile checkpoint, string segment)
     {
         StateHeader header = StateHeader.Decode(checkpoint.Stored.State.Span);
-        IndexRebuild rebuild = new(
-            header.State.Revision,
-            header.State.CompactRevision,
-            header.Content,
-            header.State.Leases
-        );
+        IndexRebuild rebuild = new(header);
         try
         {
             new RecordLogScan(
