@@ -1,3 +1,4 @@
+using System.Buffers;
 using Loom.Store.Access;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -13,17 +14,31 @@ public sealed partial class LoomStore
     /// <inheritdoc/>
     public KeyValue? Get(ReadOnlyMemory<byte> key)
     {
-        CallerAccess caller = Access;
-        caller.Replica.ThrowIfClosed();
-        if (key.IsEmpty || key.Length > CommandLimits.MaxKeyBytes)
-        {
-            ThrowIf(RequestChecks.Check(new RangeQuery(KeyRange.Single(key))));
-        }
+        CallerAccess caller = AccessForGet(key);
 
         // To judge a caller, the revision of what was read must be known: a range tells it.
         return caller.Trusts ? caller.Replica.Reads.Get(key)
             : Range(new RangeQuery(KeyRange.Single(key))).Pairs is [{ } pair] ? pair
             : null;
+    }
+
+    /// <inheritdoc/>
+    public bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out long modRevision)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        CallerAccess caller = AccessForGet(key);
+        modRevision = 0;
+        if (caller.Trusts)
+        {
+            modRevision = caller.Replica.Reads.CopyValue(key.Span, value);
+        }
+        else if (Get(key) is { } judged)
+        {
+            value.Write(judged.Value.Span);
+            modRevision = judged.ModRevision;
+        }
+
+        return modRevision != 0;
     }
 
     /// <inheritdoc/>
@@ -105,6 +120,19 @@ public sealed partial class LoomStore
                 return result;
             }
         }
+    }
+
+    /// <summary>Throws if the store is closed, or the key is not valid.</summary>
+    private CallerAccess AccessForGet(ReadOnlyMemory<byte> key)
+    {
+        CallerAccess caller = Access;
+        caller.Replica.ThrowIfClosed();
+        if (key.IsEmpty || key.Length > CommandLimits.MaxKeyBytes)
+        {
+            ThrowIf(RequestChecks.Check(new RangeQuery(KeyRange.Single(key))));
+        }
+
+        return caller;
     }
 
     private static void ThrowIf(Fault? fault)

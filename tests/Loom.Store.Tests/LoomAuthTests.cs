@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
@@ -58,6 +59,21 @@ internal sealed class LoomAuthTests
         ILoomStore root = await LoginAsync("root");
         await root.PutAsync(B("b/1"), B("z"));
         await root.CompactAsync(new Revision(3));
+    }
+
+    [Test]
+    public async Task A_buffer_gets_only_what_the_caller_may_read()
+    {
+        ILoomStore ann = await LoginAsync("ann");
+        ArrayBufferWriter<byte> value = new();
+        Assert.That(
+            () => ann.TryGet(B("b/1"), value, out _),
+            Throws.TypeOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
+        );
+        Assert.That(ann.TryGet(B("a/2"), value, out _), Is.False);
+        Assert.That(ann.TryGet(B("a/1"), value, out long revision), Is.True);
+        Assert.That(value.WrittenSpan.ToArray(), Is.EqualTo(B("x")));
+        Assert.That(revision, Is.EqualTo(store.Get(B("a/1"))!.ModRevision));
     }
 
     [Test]

@@ -19,6 +19,9 @@ internal interface IRecordReads
     /// </summary>
     bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record);
 
+    /// <summary>As above, but a record that fits may be copied into <paramref name="buffer"/>.</summary>
+    bool TryRead(RecordKey key, byte[] buffer, out ReadOnlyMemory<byte> record) => TryRead(key, out record);
+
     /// <summary>Reads many, pipelined; results[i] is empty where keys[i] is absent.</summary>
     void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results);
 }
@@ -37,7 +40,7 @@ internal interface IRecordStore : IRecordReads, IDisposable
     IRecordReads WriterReads => this;
 
     /// <summary>
-    /// Appends a record. Visible to <see cref="IRecordReads.TryRead"/> at once; the writer publishes the revision
+    /// Appends a record. Visible to reads at once; the writer publishes the revision
     /// afterwards. <paramref name="appliedIndex"/> is the log index of the entry.
     /// </summary>
     void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex);

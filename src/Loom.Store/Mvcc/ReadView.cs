@@ -77,6 +77,15 @@ internal readonly struct ReadView(
         return pair;
     }
 
+    /// <summary>The value of a key, which may lie in <paramref name="buffer"/>.</summary>
+    /// <returns>Its mod revision; 0: there is no such key.</returns>
+    public long FindValue(ReadOnlySpan<byte> key, byte[] buffer, out ReadOnlySpan<byte> value)
+    {
+        bool found = index.TryFind(key, revision, out RecordKey at);
+        value = found ? RecordReads.ReadValue(records, at, key, buffer) : default;
+        return found ? at.Main : 0;
+    }
+
     public long Count(KeyRange range, long at) => Count(index, range, at <= 0 ? revision : at);
 
     public void Hold(long bytes) => bound?.Hold(bytes);

@@ -75,6 +75,10 @@ internal static class RecordCodec
         );
     }
 
+    /// <summary>The value, as a slice of <paramref name="record"/>.</summary>
+    public static ReadOnlySpan<byte> Value(RecordKey at, ReadOnlySpan<byte> record) =>
+        record[(HeaderBytes + CheckLayout(at, record))..];
+
     /// <summary>Length of the key.</summary>
     private static int CheckLayout(RecordKey at, ReadOnlySpan<byte> record, byte layout = Layout)
     {

@@ -24,12 +24,25 @@ internal static class RecordReads
         }
 
         KeyValue pair = RecordCodec.Read(at, record);
-        return pair.Key.Span.SequenceEqual(key)
-            ? pair
-            : throw new LoomException(
-                LoomErrorCode.Corruption,
-                $"LOOM1020: the record of revision {at.Main}.{at.Sub} belongs to another key. Restart this member with an empty records directory: it is rebuilt from the log."
-            );
+        return pair.Key.Span.SequenceEqual(key) ? pair : throw OfAnotherKey(at);
+    }
+
+    /// <summary>Only the value. It may lie in <paramref name="buffer"/>.</summary>
+    public static ReadOnlySpan<byte> ReadValue(
+        IRecordReads records,
+        RecordKey at,
+        ReadOnlySpan<byte> key,
+        byte[] buffer
+    )
+    {
+        if (!records.TryRead(at, buffer, out ReadOnlyMemory<byte> found))
+        {
+            throw new RecordGoneException(at);
+        }
+
+        ReadOnlySpan<byte> record = found.Span;
+        ReadOnlySpan<byte> value = RecordCodec.Value(at, record);
+        return RecordCodec.Key(record).SequenceEqual(key) ? value : throw OfAnotherKey(at);
     }
 
     /// <summary>
@@ -50,4 +63,10 @@ internal static class RecordReads
             }
         }
     }
+
+    private static LoomException OfAnotherKey(RecordKey at) =>
+        new(
+            LoomErrorCode.Corruption,
+            $"LOOM1020: the record of revision {at.Main}.{at.Sub} belongs to another key. Restart this member with an empty records directory: it is rebuilt from the log."
+        );
 }

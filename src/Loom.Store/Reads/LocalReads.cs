@@ -1,3 +1,4 @@
+using System.Buffers;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -15,6 +16,13 @@ namespace Loom.Store.Reads;
 /// </summary>
 internal sealed class LocalReads(LoomStateMachine machine)
 {
+    /// <summary>A larger record gets an array of its own.</summary>
+    private const int BufferBytes = 16 << 10;
+
+    // A record is verified here before the caller sees a byte of it.
+    [ThreadStatic]
+    private static byte[]? spareBuffer;
+
     public KeyValue? Get(ReadOnlyMemory<byte> key)
     {
         while (true)
@@ -35,6 +43,23 @@ internal sealed class LocalReads(LoomStateMachine machine)
             }
             catch (LoomException fault) when (IsReplaced(state, fault)) { }
         }
+    }
+
+    /// <summary>Appends the value of a key to <paramref name="target"/>.</summary>
+    /// <returns>Its mod revision; 0: there is no such key.</returns>
+    public long CopyValue(ReadOnlySpan<byte> key, IBufferWriter<byte> target)
+    {
+        // Taken away while it is used: the target is the caller's code, and may read, too.
+        byte[] buffer = spareBuffer ?? new byte[BufferBytes];
+        spareBuffer = null;
+        long modRevision = FindValue(key, buffer, out ReadOnlySpan<byte> value);
+        if (modRevision != 0)
+        {
+            target.Write(value);
+        }
+
+        spareBuffer = buffer;
+        return modRevision;
     }
 
     /// <summary>Runs a checked query; the code tells a refusal by revision.</summary>
@@ -167,6 +192,28 @@ internal sealed class LocalReads(LoomStateMachine machine)
                 {
                     throw Corruption(exception);
                 }
+            }
+            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+        }
+    }
+
+    private long FindValue(ReadOnlySpan<byte> key, byte[] buffer, out ReadOnlySpan<byte> value)
+    {
+        while (true)
+        {
+            StateGeneration state = machine.Serving;
+            ReadView view = state.View;
+            try
+            {
+                long modRevision = view.FindValue(key, buffer, out value);
+                if (state.CompactRevision <= view.Revision)
+                {
+                    return modRevision;
+                }
+            }
+            catch (RecordGoneException exception)
+            {
+                ThrowUnlessOvertaken(state, view.Revision, exception);
             }
             catch (LoomException fault) when (IsReplaced(state, fault)) { }
         }

@@ -229,6 +229,10 @@ internal sealed class FasterRecordStore : IRecordStore
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => reads.TryRead(key, out record);
 
     /// <inheritdoc/>
+    public bool TryRead(RecordKey key, byte[] buffer, out ReadOnlyMemory<byte> record) =>
+        reads.TryRead(key, buffer, out record);
+
+    /// <inheritdoc/>
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results) =>
         reads.ReadMany(keys, results);
 

@@ -4,13 +4,20 @@ using FASTER.core;
 namespace Loom.Store.Records;
 
 /// <summary>
-/// A record as it was found: a fresh array, and the checksum that stood before it. Checked outside of FASTER's epoch.
+/// A record as it was found: a copy, and the checksum that stood before it. Checked outside of FASTER's epoch.
 /// </summary>
 internal struct FoundRecord
 {
-    public byte[]? Bytes;
+    /// <summary>Before a read: a buffer that takes the record if it fits, or null.</summary>
+    public byte[]? Buffer;
+    public int Length;
     public uint Checksum;
     public bool Found;
+
+    public readonly ReadOnlySpan<byte> Bytes => new(Buffer, 0, Length);
+
+    /// <summary>Empty if it was not found.</summary>
+    public readonly ReadOnlyMemory<byte> Record => Found ? new(Buffer, 0, Length) : default;
 }
 
 /// <summary>
@@ -93,15 +100,19 @@ internal sealed class RecordFunctions : FunctionsBase<StoredKey, SpanByte, long,
         if (stored.Length < ChecksumBytes || stored.Length > FasterRecordStore.MaxRecordBytes + ChecksumBytes)
         {
             // Damage: reported with the checksum of nothing, which no record has.
-            output.Bytes = [];
+            output.Length = 0;
             output.Checksum = 0;
             return true;
         }
 
         output.Checksum = BinaryPrimitives.ReadUInt32LittleEndian(stored);
-        byte[] bytes = GC.AllocateUninitializedArray<byte>(stored.Length - ChecksumBytes);
-        stored[ChecksumBytes..].CopyTo(bytes);
-        output.Bytes = bytes;
+        output.Length = stored.Length - ChecksumBytes;
+        if (output.Buffer is null || output.Buffer.Length < output.Length)
+        {
+            output.Buffer = GC.AllocateUninitializedArray<byte>(output.Length);
+        }
+
+        stored[ChecksumBytes..].CopyTo(output.Buffer);
         return true;
     }
 }

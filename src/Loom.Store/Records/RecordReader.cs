@@ -81,6 +81,33 @@ internal sealed class RecordReader : IDisposable
         return functions.Slots.AsSpan(0, keys.Length);
     }
 
+    /// <summary>Reads one key, into the buffer if there is one and the record fits.</summary>
+    public FoundRecord Read(RecordKey key, byte[]? buffer)
+    {
+        FoundRecord found = new() { Buffer = buffer };
+        functions.Completed = 0;
+        RecordDevice.Flight = flight;
+        try
+        {
+            Status status = ReadOne(new StoredKey(key), ref found);
+            if (!status.IsPending)
+            {
+                found.Found = status.Found;
+                return found;
+            }
+
+            pending = 1;
+            AwaitPending();
+            found = functions.Slots[0];
+            Clear(1);
+            return found;
+        }
+        finally
+        {
+            RecordDevice.Flight = null;
+        }
+    }
+
     /// <summary>Forgets the arrays it returned.</summary>
     public void Clear(int count) => functions.Slots.AsSpan(0, count).Clear();
 
@@ -112,6 +139,20 @@ internal sealed class RecordReader : IDisposable
         Interlocked.MemoryBarrier();
     }
 
+    private Status ReadOne(StoredKey key, ref FoundRecord found)
+    {
+        long input = 0;
+        Enter();
+        try
+        {
+            return context.Read(ref key, ref input, ref found, 0);
+        }
+        finally
+        {
+            context.EndUnsafe();
+        }
+    }
+
     /// <summary>One stay. Returns the first slot that is left.</summary>
     private int ReadSome(ReadOnlySpan<RecordKey> keys, int slot)
     {
@@ -134,7 +175,7 @@ internal sealed class RecordReader : IDisposable
                 {
                     found.Found = status.Found;
                     functions.Slots[slot] = found;
-                    copied += found.Bytes?.Length ?? 0;
+                    copied += found.Length;
                 }
 
                 slot++;

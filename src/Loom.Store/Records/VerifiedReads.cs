@@ -18,11 +18,26 @@ internal sealed class VerifiedReads(
 ) : IRecordReads
 {
     /// <inheritdoc/>
-    public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record)
+    public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => TryRead(key, null, out record);
+
+    /// <inheritdoc/>
+    public bool TryRead(RecordKey key, byte[]? buffer, out ReadOnlyMemory<byte> record)
     {
-        FoundRecord found = default;
-        ReadSome(new ReadOnlySpan<RecordKey>(in key), new Span<FoundRecord>(ref found));
-        record = found.Bytes;
+        FoundRecord found;
+        RecordReader reader = Rent();
+        try
+        {
+            found = reader.Read(key, buffer);
+            LookAgainIfMissed(reader, key, ref found);
+        }
+        finally
+        {
+            Return(reader);
+        }
+
+        faults.ThrowIfAny();
+        Complete(key, ref found);
+        record = found.Record;
         return found.Found;
     }
 
@@ -36,7 +51,7 @@ internal sealed class VerifiedReads(
             ReadSome(some, found);
             for (int i = 0; i < some.Length; i++)
             {
-                results[at + i] = found[i].Found ? found[i].Bytes : default(ReadOnlyMemory<byte>);
+                results[at + i] = found[i].Record;
             }
         }
     }
@@ -44,44 +59,65 @@ internal sealed class VerifiedReads(
     /// <summary>No more than a reader takes at a time.</summary>
     private void ReadSome(ReadOnlySpan<RecordKey> keys, Span<FoundRecord> results)
     {
-        faults.ThrowIfAny();
-        RecordReader reader = own ?? readers.Rent();
+        RecordReader reader = Rent();
         try
         {
             reader.Read(keys).CopyTo(results);
+            reader.Clear(keys.Length);
             for (int i = 0; i < keys.Length; i++)
             {
-                if (!results[i].Found)
-                {
-                    // FASTER may miss a record whose page is just being given away or compacted; a second look finds
-                    // it.
-                    results[i] = reader.Read(keys.Slice(i, 1))[0];
-                }
+                LookAgainIfMissed(reader, keys[i], ref results[i]);
             }
-
-            reader.Clear(keys.Length);
         }
         finally
         {
-            if (own is null)
-            {
-                readers.Return(reader);
-            }
+            Return(reader);
         }
 
         faults.ThrowIfAny();
         for (int i = 0; i < keys.Length; i++)
         {
-            if (results[i].Found)
-            {
-                Verify(keys[i], results[i]);
-                if (RecordPieces.IsHead(results[i].Bytes))
-                {
-                    // A piece that is gone: compaction has overtaken the read.
-                    results[i].Found = RecordPieces.TryJoin(keys[i], results[i].Bytes, this, out byte[] record);
-                    results[i].Bytes = record;
-                }
-            }
+            Complete(keys[i], ref results[i]);
+        }
+    }
+
+    private RecordReader Rent()
+    {
+        faults.ThrowIfAny();
+        return own ?? readers.Rent();
+    }
+
+    private void Return(RecordReader reader)
+    {
+        if (own is null)
+        {
+            readers.Return(reader);
+        }
+    }
+
+    /// <summary>FASTER may miss a record whose page is just being given away or compacted; a second look finds it.</summary>
+    private static void LookAgainIfMissed(RecordReader reader, RecordKey key, ref FoundRecord found)
+    {
+        if (!found.Found)
+        {
+            found = reader.Read(key, null);
+        }
+    }
+
+    /// <summary>Verifies what was found, and joins its pieces.</summary>
+    private void Complete(RecordKey key, ref FoundRecord found)
+    {
+        if (!found.Found)
+        {
+            return;
+        }
+
+        Verify(key, found);
+        if (RecordPieces.IsHead(found.Bytes))
+        {
+            // A piece that is gone: compaction has overtaken the read.
+            found.Found = RecordPieces.TryJoin(key, found.Bytes, this, out byte[] record);
+            (found.Buffer, found.Length) = (record, record.Length);
         }
     }
 

@@ -40,6 +40,10 @@ public sealed class FasterRecordStoreTests
         {
             Assert.That(store.TryRead(Key(i), out ReadOnlyMemory<byte> record), Is.True);
             Assert.That(record.Span.SequenceEqual(Value(Key(i))), Is.True);
+            byte[] buffer = new byte[record.Length - (i % 2)];
+            Assert.That(store.TryRead(Key(i), buffer, out record), Is.True);
+            Assert.That(record.Span.SequenceEqual(Value(Key(i))), Is.True);
+            Assert.That(record.Span.Overlaps(buffer), Is.EqualTo(i % 2 == 0), "in the buffer if it fits");
         }
 
         RecordKey[] keys =
@@ -156,6 +160,10 @@ public sealed class FasterRecordStoreTests
             LoomException error = Assert.Throws<LoomException>(() => store.TryRead(key, out _))!;
             Assert.That(error.Code, Is.EqualTo(LoomErrorCode.Corruption));
             Assert.That(error.Message, Does.Contain($"{key.Main}.{key.Sub}").And.Contain("hlog.log"));
+            Assert.That(
+                () => store.TryRead(key, new byte[4096], out _),
+                Throws.Exception.Message.EqualTo(error.Message)
+            );
         }
 
         Assert.That(store.TryRead(Key(150), out _), Is.True, "its neighbours are fine");
