@@ -185,7 +185,8 @@ internal static class Program
         Option<int> rounds = new("--rounds") { DefaultValueFactory = _ => 3 };
         Option<string> peers = new("--peers")
         {
-            Description = "etcd, loom, library, dotnext, dotnext-safe, redis, postgres (from Debian); NAME=PATH: another build of loom",
+            Description =
+                "etcd, loom, library, dotnext, dotnext-safe, redis, postgres (from Debian); NAME=PATH: another build of loom",
             DefaultValueFactory = _ => "etcd,loom,library,redis,postgres",
         };
         Command command = new("cluster", "operations under a closed loop, peers side by side")

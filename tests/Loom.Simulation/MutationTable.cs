@@ -140,7 +140,8 @@ internal static partial class MutationTable
     }
 
     private static bool NeedsCounters(string mutation) =>
-        mutation.StartsWith("E9-", StringComparison.Ordinal) || mutation is "R1-by-commit-index" or "R1-any-sender-confirms";
+        mutation.StartsWith("E9-", StringComparison.Ordinal)
+        || mutation is "R1-by-commit-index" or "R1-any-sender-confirms";
 
     private static string FindRoot([CallerFilePath] string here = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", ".."));

@@ -97,8 +97,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     public bool TryPost(ReplicaEvent happened, long bytes) => context.Inbox.TryPost(happened, bytes);
 
     /// <inheritdoc cref="TryPost"/>
-    public bool TryWrite(ProposalRequested write, long bytes) =>
-        context.Writes.TryEnter(write, bytes);
+    public bool TryWrite(ProposalRequested write, long bytes) => context.Writes.TryEnter(write, bytes);
 
     /// <inheritdoc cref="TryPost"/>
     public bool TryRead(ReadRequested read) => context.Reads.TryEnter(read, 0);

@@ -66,7 +66,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         CarryOut(effects, began);
         events.Clear();
         spare = events;
-        context.Writes.IsStepComing = effects.Failure is null && running.Log.DurableSequence < running.Log.WriteSequence;
+        context.Writes.IsStepComing =
+            effects.Failure is null && running.Log.DurableSequence < running.Log.WriteSequence;
         context.Reads.IsStepComing = replica.IsAskingForReads;
         context.Turn.DueAt = Math.Min(effects.NextWake, statusAt + 10 * StatusInterval);
         NoteStall(now() - began, "was busy");

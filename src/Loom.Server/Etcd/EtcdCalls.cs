@@ -1,7 +1,7 @@
-using Loom.Server.Counting;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Loom.Server.Counting;
 using Loom.Server.Etcd.Translation;
 using Loom.Store;
 

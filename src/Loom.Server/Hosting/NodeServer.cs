@@ -1,9 +1,9 @@
-using Loom.Server.Counting;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Reflection;
 using Loom.Server.Configuration;
+using Loom.Server.Counting;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Gateway;
 using Loom.Server.Health;

@@ -1,7 +1,7 @@
-using Loom.Server.Counting;
 using System.Collections.Concurrent;
 using System.Globalization;
 using Loom.Raft;
+using Loom.Server.Counting;
 using Loom.Server.Etcd;
 using Loom.Store;
 

@@ -1,7 +1,7 @@
-using Loom.Server.Counting;
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using Loom.Server.Counting;
 
 namespace Loom.Server.Metrics;
 

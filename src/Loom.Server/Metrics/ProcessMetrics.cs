@@ -1,5 +1,5 @@
-using Loom.Server.Counting;
 using System.Diagnostics;
+using Loom.Server.Counting;
 
 namespace Loom.Server.Metrics;
 

@@ -1,10 +1,10 @@
-using Loom.Server.Counting;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Server.Configuration;
+using Loom.Server.Counting;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Server.Metrics;
