@@ -16,8 +16,8 @@ internal sealed record TransportContext(
 )
 {
     /// <summary>
-    /// Small stacks: the threads run shallow loops and there are four per peer. A TLS handshake with its chain of
-    /// certificates is the deepest that they do.
+    /// Small stacks: there are four threads per peer. The deepest that they do is a step of the loop, or a TLS
+    /// handshake with its chain of certificates.
     /// </summary>
     private const int StackBytes = 1024 * 1024;
 
