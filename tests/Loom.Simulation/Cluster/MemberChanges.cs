@@ -250,12 +250,10 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
     private int Lost(Configuration now) =>
         cluster.Members.Count(m => (m.IsSpoiled || m.HasLostState) && MayVoteSoon(now, m));
 
-    /// <summary>Under any of its ids. In a joint configuration a member that gives up its vote still has it.</summary>
+    /// <summary>Under any of its ids. In a joint configuration a voter that is demoted or removed still votes.</summary>
     private bool MayVoteSoon(Configuration now, SimMember member) =>
-        now.Members.Any(m =>
-            (m.Role != MemberRole.Standby || now.OutgoingVoters.Contains(m.Id))
-            && cluster.NumberOf(m.Id) == member.Number
-        );
+        now.OutgoingVoters.Any(id => cluster.NumberOf(id) == member.Number)
+        || now.Members.Any(m => m.Role != MemberRole.Standby && cluster.NumberOf(m.Id) == member.Number);
 
     /// <summary>It came for a place that no log has any more, and a former disk has its name. The leader tells it so.</summary>
     private bool IsItsPlaceGone(Configuration now, SimMember member) =>

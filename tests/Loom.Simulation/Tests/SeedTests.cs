@@ -37,6 +37,7 @@ internal sealed class SeedTests
         (312828, "the same, where the entry was not committed yet, and no other member found it any more"),
         (426693, "a removed member was taken in again under the id of its place, which any directory may have"),
         (511743, "the same, where it had received entries already"),
+        (427410, "the simulator took the disks of two of three voters: it overlooked one that was being removed"),
         (500880, "an open place was taken by one disk, and by the next after that was emptied, which is no fault"),
         (505849, "a leader that did not know whose votes they were gave more votes than there had been"),
     ];
