@@ -209,7 +209,7 @@ internal sealed class Leader
 
         member.LastHeard = state.Now;
         member.LacksState = m.Reject;
-        member.Hears = m.Context;
+        member.Hears = member.Match >= state.Configurations.Index ? m.Context : 0;
         long roundTrip = rounds.Age(m.Round, state.Now);
         if (member.AckRound(m.Round))
         {

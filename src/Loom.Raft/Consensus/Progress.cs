@@ -57,7 +57,10 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     /// <summary>Its data cannot be served, by its own word (<see cref="RaftCore.LacksState"/>).</summary>
     public bool LacksState { get; set; }
 
-    /// <summary>The members that it hears, by its own word (<see cref="RaftCore.Hears"/>).</summary>
+    /// <summary>
+    /// The members that it hears, by its own word (<see cref="RaftCore.Hears"/>). They are bits by position, so this is 0
+    /// until it has spoken with the leader's configuration.
+    /// </summary>
     public ulong Hears { get; set; }
 
     /// <summary>Newest confirmation round that it answered.</summary>

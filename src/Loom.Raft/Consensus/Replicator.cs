@@ -49,6 +49,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
                     state.Log.LastIndex + 1,
                     state.Now
                 );
+            members[i].Hears = 0;
         }
     }
 

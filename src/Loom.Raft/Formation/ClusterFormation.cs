@@ -128,6 +128,9 @@ internal sealed class ClusterFormation : IPeerGate
     /// </summary>
     public string? Accusation => answers.Accusation;
 
+    /// <inheritdoc cref="PeerAnswers.IsRemoved"/>
+    public bool IsRemoved => answers.IsRemoved;
+
     /// <summary>Every other voter has said what it thinks of this directory.</summary>
     public bool AnsweredByAll
     {
@@ -139,6 +142,9 @@ internal sealed class ClusterFormation : IPeerGate
             }
         }
     }
+
+    /// <inheritdoc cref="PeerAnswers.NamedALeader"/>
+    public bool HeardOfLeader => answers.NamedALeader;
 
     /// <summary>Every other voter has answered, and no answer so far named a leader.</summary>
     public bool FoundNoLeader

@@ -24,6 +24,9 @@ internal sealed class PeerAnswers(
     /// </summary>
     public string? Accusation { get; private set; }
 
+    /// <summary>The cluster has removed or replaced this member. Nothing is wrong with its disk.</summary>
+    public bool IsRemoved { get; private set; }
+
     /// <summary>A peer has answered that it follows a leader, or leads.</summary>
     public bool NamedALeader { get; private set; }
 
@@ -164,6 +167,7 @@ internal sealed class PeerAnswers(
             || (answer.Verdict == HelloVerdict.Unpinned && HasLostItsPlace(answer.Self))
         )
         {
+            IsRemoved |= answer.Verdict == HelloVerdict.Removed;
             Accusation ??= reason;
         }
         changed.Set();

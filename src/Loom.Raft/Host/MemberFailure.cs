@@ -7,7 +7,14 @@ internal static class MemberFailure
 {
     public static void Tell(Exception failure, StatusBoard board, MemberPeers peers, ILogger log)
     {
-        log.LogCritical(failure, "This member has failed and acknowledges nothing more");
+        if (peers.Formation.IsRemoved)
+        {
+            log.LogWarning("This member leaves its cluster: {Reason}", failure.Message);
+        }
+        else
+        {
+            log.LogCritical(failure, "This member has failed and acknowledges nothing more");
+        }
         board.Fail(failure);
         // The others shall not wait for a silent leader: broken connections and a closed port tell them at once (E2).
         // Dispose waits for these threads. The loop does not.

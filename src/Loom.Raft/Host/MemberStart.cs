@@ -198,7 +198,7 @@ internal sealed class MemberStart : IDisposable
             {
                 throw new CorruptionException(
                     damage,
-                    $"It cannot be filled from the others: {peers.Formation.Problem}. If a majority of the voters is lost for good, see what is left: loom recover {directory.Path}."
+                    $"It cannot be filled from the others: {peers.Formation.Problem}.{RecoveryAdvice()}"
                 );
             }
             DialTheVoters();
@@ -208,6 +208,12 @@ internal sealed class MemberStart : IDisposable
         log.LogWarning("The damaged data directory is now {Aside}; {Directory} is a new one", aside, directory.Path);
         return Join(decision);
     }
+
+    /// <summary>A cluster that has a leader needs no recovery, which would begin a second one.</summary>
+    private string RecoveryAdvice() =>
+        peers.Formation.HeardOfLeader
+            ? ""
+            : $" If a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
 
     /// <summary>A member that has answered may have named voters that the list lacks.</summary>
     private void DialTheVoters()

@@ -119,7 +119,10 @@ internal sealed class MembershipDuties(HostContext context, RunningReplica runni
         {
             core.MayVote = false;
             directory.MarkForgotten(what);
-            context.Inbox.Post(new HostFailed(ForgottenMark.OutOfDate(directory.Path, what)));
+            Exception end = formation.IsRemoved
+                ? new RaftException(RaftErrorCode.Stopped, what)
+                : ForgottenMark.OutOfDate(directory.Path, what);
+            context.Inbox.Post(new HostFailed(end));
         }
         if (!writingPeers && formation.TakePeersToWrite() is { } peers)
         {

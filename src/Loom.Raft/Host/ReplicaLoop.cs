@@ -180,6 +180,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
             && at < statusAt
             && replica.Applied == last.AppliedIndex
             && replica.Core.Commit == last.CommitIndex
+            && ReferenceEquals(replica.Core.Configuration, board.Configuration)
         )
         {
             return;

@@ -109,7 +109,7 @@ internal sealed class StatusPicture(
         List<CutLink> cuts = [];
         foreach (PeerView peer in peers)
         {
-            if (peer.Hears == 0 || peer.Match < core.Configurations[^1].Index)
+            if (peer.Hears == 0)
             {
                 continue;
             }

@@ -199,7 +199,7 @@ internal sealed class SettingSources
         foreach ((string name, string text) in SettingFile.Read(path, readFile))
         {
             Setting setting = SettingTable.Find(name) ?? throw Unknown($"'{name}' in {path}", name, "");
-            values.TryAdd(setting.Name, new SettingValue(text, path));
+            values.TryAdd(setting.Name, new SettingValue(text, $"'{name}' in {path}"));
         }
     }
 

@@ -151,7 +151,7 @@ internal sealed class NodeHost
             {
                 await stopping.CancelAsync().ConfigureAwait(false);
                 await ready.ConfigureAwait(false);
-                Say($"error: this member failed and serves nothing more: {failure}");
+                Say($"error: this member serves nothing more: {failure}");
                 using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
                 await EndAsync(store, server, drained.Token)
                     .WaitAsync(StopLimit, time, CancellationToken.None)

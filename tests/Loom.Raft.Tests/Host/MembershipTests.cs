@@ -169,6 +169,21 @@ public sealed class MembershipTests
     }
 
     [Test]
+    public async Task A_member_that_was_removed_while_it_was_down_is_not_advised_to_recover()
+    {
+        await using RealCluster cluster = await OfThreeAsync();
+        string leader = await cluster.LeaderAsync();
+        string gone = "abc".Select(c => c.ToString()).First(name => name != leader);
+        MembershipChange change = Shrink(cluster, gone);
+        await cluster.StopAsync(gone);
+        await cluster[leader].ChangeMembersAsync(change, RealCluster.Soon());
+        RaftException refused = await RealCluster.Thrown(() =>
+            cluster.StartAsync(gone, seekLimit: TimeSpan.FromSeconds(3))
+        );
+        Assert.That(refused.Message, Does.Contain("it was removed").And.Not.Contain("loom recover"));
+    }
+
+    [Test]
     public async Task A_member_that_was_removed_stops_and_says_why()
     {
         await using RealCluster cluster = await OfThreeAsync();

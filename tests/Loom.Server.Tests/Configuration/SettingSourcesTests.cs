@@ -89,6 +89,19 @@ internal sealed class SettingSourcesTests
         );
 
     [Test]
+    public void A_message_about_a_key_of_the_file_names_the_key()
+    {
+        Assert.That(
+            Read(["--config-file", "c"], null, "max-wals: 5").Warnings.Single(),
+            Is.EqualTo("'max-wals' in c has no meaning in Loom and is ignored")
+        );
+        Assert.That(
+            () => Read(["--config-file", "c"], null, "force-new-cluster: true"),
+            Throws.TypeOf<ConfigurationException>().With.Message.StartsWith("'force-new-cluster' in c is not")
+        );
+    }
+
+    [Test]
     public void An_unknown_key_of_the_file_is_an_error() =>
         Assert.That(
             () => Read(["--config-file", "c"], null, """{ "nmae": "x" }"""),
