@@ -361,6 +361,15 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
+    /// <summary>Where clients reach another member, by its own word; empty: it was not heard.</summary>
+    public IReadOnlyList<string> ClientUrlsOf(MemberId peer)
+    {
+        lock (gate)
+        {
+            return heard.Find(peer)?.ClientUrls ?? [];
+        }
+    }
+
     public PeerHello Hello(MemberId to, LaneKind lane)
     {
         lock (gate)

@@ -150,6 +150,7 @@ internal sealed class MemberPeers
         )
         {
             ProtocolVersion = Formation.VersionWith(id),
+            ClientUrls = Formation.ClientUrlsOf(id),
             Problem = Transport.ProblemOf(id),
         };
     }

@@ -12,6 +12,12 @@ public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double 
     public int ProtocolVersion { get; init; }
 
     /// <summary>
+    /// Where clients reach it, as it said in its last greeting; empty: it was not heard. The configuration has the same
+    /// URLs a moment later, once the leader has written them down.
+    /// </summary>
+    public IReadOnlyList<string> ClientUrls { get; init; } = [];
+
+    /// <summary>
     /// Why it is not connected, as last seen: an address that cannot be reached, a refusal, a certificate. Empty: it
     /// is, or nothing is known yet.
     /// </summary>

@@ -117,10 +117,10 @@ internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSo
     private IEnumerable<Wire.Member> Members()
     {
         LoomStatus status = store.Status;
-        return status.Configuration.Members.Select(member => Translate(member, status.Raft.MemberId));
+        return status.Configuration.Members.Select(member => Translate(member, status.Raft));
     }
 
-    private Wire.Member Translate(Member member, MemberId self)
+    private Wire.Member Translate(Member member, RaftNodeStatus raft)
     {
         Wire.Member translated = new()
         {
@@ -133,7 +133,7 @@ internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSo
             IsLearner = member.Role is MemberRole.Learner or MemberRole.Joining,
         };
         translated.PeerURLs.AddRange(member.PeerUrls);
-        translated.ClientURLs.AddRange(member.Id == self ? addresses.Client(member.ClientUrls) : member.ClientUrls);
+        translated.ClientURLs.AddRange(addresses.Of(member, raft));
         return translated;
     }
 }

@@ -1,3 +1,5 @@
+using Loom.Raft;
+
 namespace Loom.Server.Etcd;
 
 /// <summary>
@@ -15,7 +17,16 @@ internal sealed class NodeAddresses
         set => bound = value;
     }
 
-    public IReadOnlyList<string> Client(IReadOnlyList<string> advertised)
+    /// <summary>
+    /// Where clients reach a member. The leader writes that down a moment after the member has come. A client that asks
+    /// before gets what the member said in its greeting: Go's client keeps only the endpoints that it is told.
+    /// </summary>
+    public IReadOnlyList<string> Of(Member member, RaftNodeStatus raft) =>
+        member.Id == raft.MemberId ? Client(member.ClientUrls)
+        : raft.Peers.FirstOrDefault(peer => peer.Id == member.Id) is { Connected: true } heard ? heard.ClientUrls
+        : member.ClientUrls;
+
+    private IReadOnlyList<string> Client(IReadOnlyList<string> advertised)
     {
         bool known =
             advertised.Count > 0

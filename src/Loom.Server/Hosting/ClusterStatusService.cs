@@ -110,7 +110,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             ProtocolVersion = self ? raft.ProtocolVersion : peer?.ProtocolVersion ?? 0,
         };
         described.PeerUrls.AddRange(member.PeerUrls);
-        described.ClientUrls.AddRange(self ? addresses.Client(member.ClientUrls) : member.ClientUrls);
+        described.ClientUrls.AddRange(addresses.Of(member, raft));
         return described;
     }
 

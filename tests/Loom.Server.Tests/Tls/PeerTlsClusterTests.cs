@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using Loom.Server.Certificates;
 using Loom.Server.Errors;
@@ -23,9 +24,10 @@ internal sealed class PeerTlsClusterTests
         Assert.That(made.Code, Is.Zero, made.Error);
         Start(cluster, "certs");
         await cluster.ReadyAsync();
-        await UseEtcdctlAsync(cluster);
+        UseEtcdctl(cluster);
         using CancellationTokenSource stop = new();
-        Task<int> writes = WriteAsync(cluster, stop.Token);
+        ConcurrentQueue<string> acknowledged = new();
+        Task writes = WriteAsync(cluster, acknowledged, stop.Token);
 
         // Members of the old and the new CA meet while one after the other is renewed: both are trusted first.
         using Issuer next = Issuer.New("next CA of members", TimeSpan.FromDays(1));
@@ -44,14 +46,21 @@ internal sealed class PeerTlsClusterTests
             await cluster.StopAsync(i);
             Start(cluster, i, "certs");
             await cluster.ReadyAsync();
+
+            // The writer takes the members in turn, so each of them acknowledges a write after each renewal.
+            int wanted = acknowledged.Count + ServedCluster.Count + 1;
+            await ServedCluster.UntilAsync(
+                () => Task.FromResult(acknowledged.Count),
+                count => count >= wanted,
+                () => cluster.Errors
+            );
         }
 
         await stop.CancelAsync();
-        int written = await writes;
-        Assert.That(written, Is.GreaterThan(10));
+        await writes;
         string[] read = Ctl(cluster, 0, "get", "w/", "--prefix", "--keys-only", "--limit=0")
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.That(read, Has.Length.GreaterThanOrEqualTo(written), "what was acknowledged is there");
+        Assert.That(read, Is.SupersetOf(acknowledged), "what was acknowledged is there");
         Assert.That(cluster.Errors, Does.Not.Contain("is not trusted"));
     }
 
@@ -101,18 +110,11 @@ internal sealed class PeerTlsClusterTests
         );
     }
 
-    private static async Task UseEtcdctlAsync(ServedCluster cluster)
+    private static void UseEtcdctl(ServedCluster cluster)
     {
         Assert.That(Ctl(cluster, 0, "put", "a", "1"), Is.EqualTo("OK\n"));
 
-        // Members tell each other their client URLs once the cluster is formed.
-        string list = await ServedCluster.UntilAsync(
-            () => Task.FromResult(Ctl(cluster, 1, "member", "list")),
-            text =>
-                Enumerable
-                    .Range(0, ServedCluster.Count)
-                    .All(i => text.Contains(cluster.ClientUrl(i), StringComparison.Ordinal))
-        );
+        string list = Ctl(cluster, 1, "member", "list");
         string status = Ctl(cluster, 1, "endpoint", "status", "--cluster");
         string health = Ctl(cluster, 2, "endpoint", "health", "--cluster");
         for (int i = 0; i < ServedCluster.Count; i++)
@@ -126,34 +128,25 @@ internal sealed class PeerTlsClusterTests
         }
     }
 
-    private static async Task<int> WriteAsync(ServedCluster cluster, CancellationToken stop)
+    private static async Task WriteAsync(
+        ServedCluster cluster,
+        ConcurrentQueue<string> acknowledged,
+        CancellationToken stop
+    )
     {
-        int written = 0;
         for (int i = 0; !stop.IsCancellationRequested; i++)
         {
             string key = string.Create(CultureInfo.InvariantCulture, $"w/{i}");
-            string[] endpoints =
-            [
-                .. Enumerable
-                    .Range(0, ServedCluster.Count)
-                    .Select(n => cluster.Endpoint((i + n) % ServedCluster.Count)),
-            ];
-            written +=
-                (
-                    await CommandRun.OfAsync([
-                        "put",
-                        key,
-                        "v",
-                        "--endpoints",
-                        string.Join(',', endpoints),
-                        .. Client(cluster),
-                    ])
-                ).Code == ExitCode.Ok
-                    ? 1
-                    : 0;
+            string endpoints = string.Join(
+                ',',
+                Enumerable.Range(0, ServedCluster.Count).Select(n => cluster.Endpoint((i + n) % ServedCluster.Count))
+            );
+            CommandRun put = await CommandRun.OfAsync(["put", key, "v", "--endpoints", endpoints, .. Client(cluster)]);
+            if (put.Code == ExitCode.Ok)
+            {
+                acknowledged.Enqueue(key);
+            }
         }
-
-        return written;
     }
 
     private static void Start(ServedCluster cluster, string certificates)
