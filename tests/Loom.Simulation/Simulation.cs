@@ -280,9 +280,9 @@ internal sealed class Simulation
     {
         // Who got past the handshake with an empty disk is no member that anybody counts on.
         members.RemoveAll(m => !m.MayVote);
-        long bound = (80 * cluster.Swarm.ElectionTimeout) + (10 * Ns.Second);
         foreach (SimMember member in members)
         {
+            long bound = (80 * cluster.Swarm.ElectionTimeout) + (10 * Ns.Second) + LeastCatchUp(member);
             Progress progress = new(cluster, member, 1000 + member.Number);
             progress.Start();
             if (!cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, () => progress.IsDone))
@@ -301,6 +301,15 @@ internal sealed class Simulation
 
         DemandConverged(members, whom);
     }
+
+    /// <summary>
+    /// With a window of one append, which may carry one entry, each entry that the member lacks takes a round trip. A
+    /// sole voter waits for no member, so it can be hundreds of entries ahead.
+    /// </summary>
+    private long LeastCatchUp(SimMember member) =>
+        cluster.Swarm.InflightMessages == 1
+            ? (cluster.Checker.HighestCommit - (member.IsUp ? member.Applied : 0)) * cluster.Network.WideRoundTrip
+            : 0;
 
     private void DemandConverged(List<SimMember> members, string whom)
     {
