@@ -12,17 +12,27 @@ internal sealed class LeaderLoss : IDisposable
     private readonly HeaderSource headers;
     private readonly Timer timer;
     private volatile CancellationTokenSource lost = new();
+    private bool isLooking;
 
     public LeaderLoss(HeaderSource headers)
     {
         this.headers = headers;
-        timer = new Timer(_ => Look(), null, Period, Period);
+        timer = new Timer(_ => Look());
     }
 
     /// <summary>
     /// Fires when there is no leader any more. A stream takes it when it begins; with none there it was refused before.
     /// </summary>
-    public CancellationToken Token => lost.Token;
+    public CancellationToken Take()
+    {
+        // A node that no stream has asked need not wake up for this.
+        if (!Interlocked.Exchange(ref isLooking, true))
+        {
+            _ = timer.Change(Period, Period);
+        }
+
+        return lost.Token;
+    }
 
     public void Dispose() => timer.Dispose();
 

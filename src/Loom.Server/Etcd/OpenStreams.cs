@@ -42,7 +42,7 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
                 Interlocked.Decrement(ref count);
                 return Task.CompletedTask;
             });
-        CancellationToken leaderless = HeaderSource.AsksForLeader(context) ? leader.Token : CancellationToken.None;
+        CancellationToken leaderless = HeaderSource.AsksForLeader(context) ? leader.Take() : CancellationToken.None;
         try
         {
             using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(

@@ -11,12 +11,14 @@ namespace Loom.Store.Duties;
 /// What a replica does by time and not because of a call: looks at space, compacts, ends leases, and keeps the table of
 /// tokens. The decisions are <see cref="SpaceDuty"/>'s, <see cref="AutoCompaction"/>'s and <see cref="LeaseDuty"/>'s;
 /// this gives them a clock and a disk, four times a second, and proposes what they ask for: one proposal of each at a
-/// time, so that a cluster without a quorum is not flooded.
+/// time, so that a cluster without a quorum is not flooded. A member that has nothing to do looks once a second.
 /// It is at the edge, beside the facade: nothing below it knows of timers or tasks (T2).
 /// </summary>
 internal sealed class StoreDuties : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
+    private const long QuietMilliseconds = 3000;
     private const long RetryMilliseconds = 1000;
 
     private readonly IRaftNode node;
@@ -40,6 +42,8 @@ internal sealed class StoreDuties : IAsyncDisposable
     private Task compacting = Task.CompletedTask;
     private Task raising = Task.CompletedTask;
     private Task accusing = Task.CompletedTask;
+    private long applied;
+    private long appliedAt;
     private long accuseAt;
     private long spaceRetryAt;
     private bool saidLow;
@@ -82,7 +86,10 @@ internal sealed class StoreDuties : IAsyncDisposable
             log
         );
         ending = closing.Token;
-        looking = LookAsync(ending);
+
+        // Tokens want six looks in their time to live.
+        long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);
+        looking = LookAsync(TimeSpan.FromTicks(quietTicks), ending);
     }
 
     /// <summary>Most bytes of state; 0: no quota.</summary>
@@ -147,14 +154,20 @@ internal sealed class StoreDuties : IAsyncDisposable
         closing.Dispose();
     }
 
-    private async Task LookAsync(CancellationToken stop)
+    private async Task LookAsync(TimeSpan quietInterval, CancellationToken stop)
     {
         try
         {
             using PeriodicTimer timer = new(Interval, time);
             do
             {
-                Look(stop);
+                RaftNodeStatus raft = node.Status;
+                Look(raft, stop);
+                TimeSpan interval = IsQuiet(raft) ? quietInterval : Interval;
+                if (timer.Period != interval)
+                {
+                    timer.Period = interval;
+                }
             } while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false));
         }
         catch (OperationCanceledException) { }
@@ -169,10 +182,23 @@ internal sealed class StoreDuties : IAsyncDisposable
         }
     }
 
-    private void Look(CancellationToken stop)
+    /// <summary>
+    /// Nothing has been applied for some seconds, and no lease can become due. The looks would be half of what such a
+    /// member does.
+    /// </summary>
+    private bool IsQuiet(RaftNodeStatus raft)
+    {
+        if (raft.AppliedIndex != applied)
+        {
+            (applied, appliedAt) = (raft.AppliedIndex, Now);
+        }
+
+        return applied > 0 && Now - appliedAt >= QuietMilliseconds && machine.Current.Leases == 0;
+    }
+
+    private void Look(RaftNodeStatus raft, CancellationToken stop)
     {
         long now = Now;
-        RaftNodeStatus raft = node.Status;
         bool runs = raft.Failure is null && raft.ClusterId != 0;
         tokens.Look(now, raft, stop);
         if (!runs)
