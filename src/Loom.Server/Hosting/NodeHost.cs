@@ -137,33 +137,44 @@ internal sealed class NodeHost
         using ClaimedPorts claimed = NodeServer.RequireFreePorts(settings);
         TlsPort? tls = NodeCertificates.OpenClients(settings, loggers, Say);
         NodeCertificates.CheckPeers(settings, loggers, Say);
-        ILoomStore store = await open(settings, loggers, stopping.Token).ConfigureAwait(false);
-        NodeServer? server = null;
+        (ILoomStore store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token).ConfigureAwait(false);
+        claimed.Dispose();
+        Task ready = AnnounceWhenReadyAsync(store, server, stopping.Token);
+        string? failure = await WatchAsync(store, stopping.Token).ConfigureAwait(false);
+        if (failure is not null)
+        {
+            await stopping.CancelAsync().ConfigureAwait(false);
+            await ready.ConfigureAwait(false);
+            Say($"error: this member serves nothing more: {failure}");
+            using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
+            await EndAsync(store, server, drained.Token)
+                .WaitAsync(StopLimit, time, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return ExitCode.Failure;
+        }
+
+        await ready.ConfigureAwait(false);
+        return await StopAsync(store, server).ConfigureAwait(false);
+    }
+
+    /// <summary>Store and client port start side by side. If one of them fails, neither is left open.</summary>
+    private async Task<(ILoomStore Store, NodeServer Server)> StartAsync(
+        ILoggerFactory loggers,
+        TlsPort? tls,
+        CancellationToken stop
+    )
+    {
+        Task<ILoomStore> opening = Task.Run(() => open(settings, loggers, stop), CancellationToken.None);
         try
         {
-            server = await NodeServer
-                .StartAsync(store, settings, tls, ConfigureLogging, stopping.Token)
+            NodeServer server = await NodeServer
+                .StartAsync(opening, settings, tls, ConfigureLogging, stop)
                 .ConfigureAwait(false);
-            claimed.Dispose();
-            Task ready = AnnounceWhenReadyAsync(store, server, stopping.Token);
-            string? failure = await WatchAsync(store, stopping.Token).ConfigureAwait(false);
-            if (failure is not null)
-            {
-                await stopping.CancelAsync().ConfigureAwait(false);
-                await ready.ConfigureAwait(false);
-                Say($"error: this member serves nothing more: {failure}");
-                using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
-                await EndAsync(store, server, drained.Token)
-                    .WaitAsync(StopLimit, time, CancellationToken.None)
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                return ExitCode.Failure;
-            }
-
-            await ready.ConfigureAwait(false);
-            return await StopAsync(store, server).ConfigureAwait(false);
+            return (await opening.ConfigureAwait(false), server);
         }
-        catch when (server is null)
+        catch
         {
+            ILoomStore store = await opening.ConfigureAwait(false);
             await store.DisposeAsync().ConfigureAwait(false);
             throw;
         }

@@ -1,9 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Grpc.Reflection;
 using Loom.Server.Configuration;
-using Loom.Server.Counting;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Gateway;
 using Loom.Server.Health;
@@ -32,17 +30,12 @@ internal sealed class NodeServer : IAsyncDisposable
 
     private readonly WebApplication application;
 
-    private NodeServer(
-        WebApplication application,
-        HealthProbe health,
-        NodeAddresses addresses,
-        ClientConnections connections
-    )
+    private NodeServer(WebApplication application)
     {
-        Connections = connections;
         this.application = application;
-        Health = health;
-        Addresses = addresses;
+        Health = application.Services.GetRequiredService<HealthProbe>();
+        Addresses = application.Services.GetRequiredService<NodeAddresses>();
+        Connections = application.Services.GetRequiredService<ClientConnections>();
     }
 
     public HealthProbe Health { get; }
@@ -56,28 +49,26 @@ internal sealed class NodeServer : IAsyncDisposable
     /// </summary>
     public TimeSpan StreamsPatience { get; set; } = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Binds and serves.</summary>
-    /// <param name="store">What is served; not owned.</param>
+    /// <summary>
+    /// Binds and serves, once the store is open. Until then it prepares gRPC's methods, which takes a quarter of a start.
+    /// </summary>
+    /// <param name="opening">Brings what is served; not owned. Its failure is thrown here.</param>
     /// <param name="settings">Where, and within which limits.</param>
     /// <param name="tls">The certificates of https addresses; null: there are none.</param>
     /// <param name="logging">Where the web host's logs go.</param>
     /// <param name="cancellationToken">Ends the start.</param>
     /// <exception cref="ConfigurationException">An address cannot be bound.</exception>
     public static async Task<NodeServer> StartAsync(
-        ILoomStore store,
+        Task<ILoomStore> opening,
         ServeSettings settings,
         TlsPort? tls = null,
         Action<ILoggingBuilder>? logging = null,
         CancellationToken cancellationToken = default
     )
     {
-        NodeAddresses addresses = new();
-        HealthProbe health = new(store);
         CrossOrigin crossOrigin = new(settings);
         RequestRoom room = RequestRoom.For(settings.Limits);
         CallBodies bodies = new(room, settings.Limits);
-        JsonGateway gateway = new(settings.Limits, room);
-        CallMetrics calls = new(settings.ExtensiveMetrics);
 
         // Empty: the usual builders read appsettings.json and watch the working directory with all folders below it.
         // Clearing their sources does not end the watch. The data directory is often there:
@@ -94,46 +85,10 @@ internal sealed class NodeServer : IAsyncDisposable
         CallLog.Use(builder.Services);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromMilliseconds(1500));
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
-        builder.Services.AddSingleton(store);
-        builder.Services.AddSingleton(settings.Limits);
-        builder.Services.AddSingleton(health);
-        builder.Services.AddSingleton(addresses);
-        builder.Services.AddSingleton<HeaderSource>();
-        builder.Services.AddSingleton(calls);
-        builder.Services.AddSingleton(new FormationGate(store, settings.Store.ElectionTimeout));
-        builder.Services.AddSingleton<EtcdCalls>();
-        builder.Services.AddSingleton(_ => new NodeMetrics(store, settings.Store.Name, calls));
-        if (settings.SignedTokens is { } signed)
-        {
-            builder.Services.AddSingleton(signed);
-        }
-
-        builder.Services.AddSingleton<Callers>();
-        builder.Services.AddSingleton<LeaderLoss>();
-        builder.Services.AddSingleton<OpenStreams>();
-
-        // Singletons: the services hold no state of a call, and gRPC would make one per call otherwise.
-        builder.Services.AddSingleton(new AnswerRoom(settings.Limits.AnswerMemoryBytes, settings.Limits.TurnPatience));
-        builder.Services.AddSingleton<KvService>();
-        builder.Services.AddSingleton<WatchService>();
-        builder.Services.AddSingleton<LeaseService>();
-        builder.Services.AddSingleton<SharedClaims>();
-        builder.Services.AddSingleton<LockService>();
-        builder.Services.AddSingleton<ElectionService>();
-        builder.Services.AddSingleton<MaintenanceService>();
-        builder.Services.AddSingleton<ClusterService>();
-        builder.Services.AddSingleton<AuthService>();
-        builder.Services.AddSingleton<RefusedLogins>();
-        builder.Services.AddSingleton<ClusterStatusService>();
-        builder.Services.AddSingleton<GrpcHealthService>();
-        builder.Services.AddGrpc(options =>
-        {
-            options.MaxReceiveMessageSize = settings.Limits.MaxMessageBytes;
-            options.MaxSendMessageSize = null;
-            options.Interceptors.Add<EtcdCalls>();
-        });
-        builder.Services.AddSingleton(new ReflectionServiceImpl(GrpcServices.All));
-        builder.Services.AddSingleton(new ReflectionV1ServiceImpl(GrpcServices.All));
+        ILoomStore? store = null;
+        builder.Services.AddNode(settings, () =>
+            store ?? throw new InvalidOperationException("The store is not open.")
+        );
         builder.WebHost.UseKestrelCore();
         builder.Services.AddSingleton(services => new ClientConnections(
             ConnectionBudget.OfProcess(),
@@ -166,52 +121,19 @@ internal sealed class NodeServer : IAsyncDisposable
 
         application.Use(next => context => crossOrigin.RunAsync(context, next));
         application.Use(next => context => bodies.RunAsync(context, next));
-        application.MapGrpcService<KvService>();
-        application.MapGrpcService<WatchService>();
-        application.MapGrpcService<LeaseService>();
-        application.MapGrpcService<LockService>();
-        application.MapGrpcService<ElectionService>();
-        application.MapGrpcService<MaintenanceService>();
-        application.MapGrpcService<ClusterService>();
-        application.MapGrpcService<AuthService>();
-        application.MapGrpcService<ClusterStatusService>();
-        application.MapGrpcService<GrpcHealthService>();
-        application.MapGrpcService<ReflectionServiceImpl>();
-        application.MapGrpcService<ReflectionV1ServiceImpl>();
-        application.MapHealth(health);
-        application.Services.GetRequiredService<NodeMetrics>().Map(application);
-        application.MapBalancer(new BalancerProbe(store, health));
-        Endpoint[] served =
-        [
-            .. ((IEndpointRouteBuilder)application).DataSources.SelectMany(source => source.Endpoints),
-        ];
-        bodies.Bind(served, GrpcServices.All);
-        if (settings.EnableGateway)
-        {
-            gateway.Map(application);
-            gateway.Bind(served);
-        }
-
         try
         {
-            await application.StartAsync(cancellationToken).ConfigureAwait(false);
+            application.MapNode();
+            store = await opening.ConfigureAwait(false);
+            MapHttp(application, store, settings, bodies, room);
+            await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
+            return new NodeServer(application);
         }
-        catch (Exception exception) when (exception is IOException or SocketException)
+        catch
         {
             await application.DisposeAsync().ConfigureAwait(false);
-            throw CannotBind(exception, settings);
+            throw;
         }
-
-        addresses.Bound =
-        [
-            .. application.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses,
-        ];
-        return new NodeServer(
-            application,
-            health,
-            addresses,
-            application.Services.GetRequiredService<ClientConnections>()
-        );
     }
 
     /// <summary>
@@ -266,6 +188,53 @@ internal sealed class NodeServer : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => application.DisposeAsync();
+
+    /// <summary>What is served beside gRPC.</summary>
+    private static void MapHttp(
+        WebApplication application,
+        ILoomStore store,
+        ServeSettings settings,
+        CallBodies bodies,
+        RequestRoom room
+    )
+    {
+        HealthProbe health = application.Services.GetRequiredService<HealthProbe>();
+        application.MapHealth(health);
+        application.Services.GetRequiredService<NodeMetrics>().Map(application);
+        application.MapBalancer(new BalancerProbe(store, health));
+        Endpoint[] served =
+        [
+            .. ((IEndpointRouteBuilder)application).DataSources.SelectMany(source => source.Endpoints),
+        ];
+        bodies.Bind(served, GrpcServices.All);
+        if (settings.EnableGateway)
+        {
+            JsonGateway gateway = new(settings.Limits, room);
+            gateway.Map(application);
+            gateway.Bind(served);
+        }
+    }
+
+    private static async Task ListenAsync(
+        WebApplication application,
+        ServeSettings settings,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await application.StartAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is IOException or SocketException)
+        {
+            throw CannotBind(exception, settings);
+        }
+
+        application.Services.GetRequiredService<NodeAddresses>().Bound =
+        [
+            .. application.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses,
+        ];
+    }
 
     private static void Configure(
         KestrelServerOptions kestrel,

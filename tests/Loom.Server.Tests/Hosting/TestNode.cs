@@ -54,7 +54,7 @@ internal sealed class TestNode : IAsyncDisposable
         return new TestNode(
             store,
             node,
-            await NodeServer.StartAsync(store, change?.Invoke(settings) ?? settings, tls),
+            await NodeServer.StartAsync(Task.FromResult<ILoomStore>(store), change?.Invoke(settings) ?? settings, tls),
             tls
         );
     }

@@ -67,7 +67,7 @@ internal sealed partial class MetricsTests
         )
         {
             await using NodeServer server = await NodeServer.StartAsync(
-                store,
+                Task.FromResult<ILoomStore>(store),
                 new ServeSettings
                 {
                     Store = new LoomOptions { Name = name },
