@@ -9,6 +9,7 @@ namespace Loom.Bench.Cluster;
 internal static class Goals
 {
     private const string Loom = "Loom gRPC";
+    private const string Library = "Loom library";
 
     private static readonly (string Operation, string Name, (int Clients, double Least)[] Ratios)[] Ratios =
     [
@@ -44,6 +45,7 @@ internal static class Goals
             }
         }
 
+        AddRatio("put in the library, beside etcd's over gRPC", "put", 256, 12, baseline, Library);
         foreach (string other in others)
         {
             AddRatio($"put, beside {other}", "put", 32, 1, other);
@@ -52,7 +54,7 @@ internal static class Goals
 
         foreach ((string what, int clients, double most, Func<ServerUse, double> of) in Costs)
         {
-            if (Both("put", clients, baseline) is ({ Servers: { } ours } mine, { Servers: { } theirs } other))
+            if (Both("put", clients, baseline, Loom) is ({ Servers: { } ours } mine, { Servers: { } theirs } other))
             {
                 double cost = of(ours) / mine.Calls;
                 text.AppendLine(
@@ -64,9 +66,9 @@ internal static class Goals
 
         return text.ToString();
 
-        void AddRatio(string name, string operation, int clients, double least, string peer)
+        void AddRatio(string name, string operation, int clients, double least, string peer, string loom = Loom)
         {
-            if (Both(operation, clients, peer) is (LoadResult ours, LoadResult theirs))
+            if (Both(operation, clients, peer, loom) is (LoadResult ours, LoadResult theirs))
             {
                 double ratio = ours.OpsPerSecond / theirs.OpsPerSecond;
                 text.AppendLine(
@@ -76,8 +78,8 @@ internal static class Goals
             }
         }
 
-        (LoadResult Ours, LoadResult Theirs)? Both(string operation, int clients, string peer) =>
-            Find(Loom, operation, clients) is { } ours && Find(peer, operation, clients) is { } theirs
+        (LoadResult Ours, LoadResult Theirs)? Both(string operation, int clients, string peer, string loom) =>
+            Find(loom, operation, clients) is { } ours && Find(peer, operation, clients) is { } theirs
                 ? (ours, theirs)
                 : null;
 
