@@ -186,8 +186,8 @@ internal static class Program
         Option<string> peers = new("--peers")
         {
             Description =
-                "etcd, loom, library, dotnext, dotnext-safe, redis, postgres (from Debian); NAME=PATH: another build of loom",
-            DefaultValueFactory = _ => "etcd,loom,library,redis,postgres",
+                "etcd, loom, library, dotnext, dotnext-safe, redis, postgres, zookeeper, galera (from Debian); NAME=PATH: another build of loom",
+            DefaultValueFactory = _ => "etcd,loom,library,redis,postgres,zookeeper,galera",
         };
         Command command = new("cluster", "operations under a closed loop, peers side by side")
         {

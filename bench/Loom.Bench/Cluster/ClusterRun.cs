@@ -39,6 +39,10 @@ internal static class ClusterRun
                 {
                     await api.LoadKeysAsync(options.Keys, options.ValueSize, token);
                 }
+                else if (peer is OtherPeer other)
+                {
+                    other.LoadKeys(options.Keys, options.ValueSize);
+                }
             }
 
             // This also compiles the load, before it is anyone's turn.
@@ -114,6 +118,8 @@ internal static class ClusterRun
             "dotnext-safe" => new StockPeer(safe: true, root),
             "redis" => new RedisPeer(root),
             "postgres" => new PostgresPeer(root),
+            "zookeeper" => new ZooKeeperPeer(root),
+            "galera" => new GaleraPeer(root),
             _ when name.Split('=') is [string title, string program] => new LoomNodePeer(root)
             {
                 Title = title,

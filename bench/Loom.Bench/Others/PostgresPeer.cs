@@ -1,9 +1,8 @@
-using System.Buffers.Binary;
-using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using Loom.Bench.Cluster;
+using static Loom.Bench.Others.BigEndian;
 
 namespace Loom.Bench.Others;
 
@@ -108,28 +107,4 @@ internal sealed class PostgresPeer(string root) : OtherPeer(root)
     }
 
     private static byte[] Message(char type, ReadOnlySpan<byte> body) => [(byte)type, .. Int(4 + body.Length), .. body];
-
-    private static byte[] Int(int number)
-    {
-        byte[] bytes = new byte[4];
-        BinaryPrimitives.WriteInt32BigEndian(bytes, number);
-        return bytes;
-    }
-
-    private static byte[] Short(short number) => Int(number)[2..];
-
-    private static void Run(string program, params string[] arguments)
-    {
-        using Process process = Process.Start(
-            new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true }
-        )!;
-        process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0)
-        {
-            throw new InvalidOperationException(
-                $"{program} {string.Join(' ', arguments)} ended with {process.ExitCode}"
-            );
-        }
-    }
 }

@@ -19,8 +19,9 @@ internal static partial class SocketClients
     /// <param name="sockets">One for each client.</param>
     /// <param name="spec">The load; it has no warm-up.</param>
     /// <param name="request">A call with the key 0, encoded beforehand.</param>
-    /// <param name="isWhole">An answer has come to its end; throws if it says that the call failed.</param>
-    public static LoadTotals Run(Socket[] sockets, LoadSpec spec, byte[] request, IsWhole isWhole)
+    /// <param name="isWhole">An answer has come to its end; throws if the load cannot go on.</param>
+    /// <param name="errorOf">Why a whole answer is a failure, or null.</param>
+    public static LoadTotals Run(Socket[] sockets, LoadSpec spec, byte[] request, IsWhole isWhole, ErrorOf errorOf)
     {
         Client[] clients = [.. sockets.Select((socket, i) => new Client(socket, i, [.. request]))];
         PollRequest[] polled = [.. sockets.Select(s => new PollRequest((int)s.Handle, Readable, 0))];
@@ -30,6 +31,8 @@ internal static partial class SocketClients
         long until = now + (long)(spec.Seconds * Stopwatch.Frequency);
         Array.ForEach(clients, client => client.Send(now, spec.Keys));
         long calls = 0;
+        long errors = 0;
+        string? lastError = null;
         for (int running = clients.Length; running > 0; )
         {
             // A single client may as well wait for its answer by reading.
@@ -40,16 +43,31 @@ internal static partial class SocketClients
 
             for (int i = 0; i < clients.Length; i++)
             {
-                if ((clients.Length > 1 && polled[i].Results == 0) || !clients[i].Receive(isWhole))
+                if (
+                    (clients.Length > 1 && polled[i].Results == 0)
+                    || !clients[i].Receive(isWhole, errorOf, out string? error)
+                )
                 {
                     continue;
                 }
 
-                calls++;
                 now = Stopwatch.GetTimestamp();
+                if (error is null)
+                {
+                    calls++;
+                    if (now <= until)
+                    {
+                        latency.RecordValue((long)Stopwatch.GetElapsedTime(clients[i].SentAt, now).TotalNanoseconds);
+                    }
+                }
+                else
+                {
+                    errors++;
+                    lastError = error;
+                }
+
                 if (now <= until)
                 {
-                    latency.RecordValue((long)Stopwatch.GetElapsedTime(clients[i].SentAt, now).TotalNanoseconds);
                     clients[i].Send(now, spec.Keys);
                 }
                 else
@@ -60,10 +78,17 @@ internal static partial class SocketClients
         }
 
         cpu = Environment.CpuUsage.TotalTime - cpu;
-        return new LoadTotals(latency.TotalCount / spec.Seconds, latency, calls, 0, cpu.TotalSeconds);
+        if (lastError is not null)
+        {
+            Console.Error.WriteLine($"{spec.Operation}: the last error was: {lastError}");
+        }
+
+        return new LoadTotals(latency.TotalCount / spec.Seconds, latency, calls, errors, cpu.TotalSeconds);
     }
 
     public delegate bool IsWhole(ReadOnlySpan<byte> answer);
+
+    public delegate string? ErrorOf(ReadOnlySpan<byte> answer);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll([In, Out] PollRequest[] files, nuint count, int milliseconds);
@@ -87,8 +112,9 @@ internal static partial class SocketClients
             socket.Send(request);
         }
 
-        public bool Receive(IsWhole isWhole)
+        public bool Receive(IsWhole isWhole, ErrorOf errorOf, out string? error)
         {
+            error = null;
             int read = socket.Receive(answer.AsSpan(filled));
             if (read == 0)
             {
@@ -101,6 +127,7 @@ internal static partial class SocketClients
                 return false;
             }
 
+            error = errorOf(answer.AsSpan(0, filled));
             filled = 0;
             return true;
         }
