@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Replica;
+using Loom.Raft.Topology;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
@@ -137,7 +138,13 @@ internal sealed class Simulation
 
     private void AwaitSettled(long bound)
     {
-        if (!cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, IsSettled))
+        if (
+            !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, IsSettled)
+            && !(
+                HasLostLearner()
+                && cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (2 * Replacement.LearnerPatience), IsSettled)
+            )
+        )
         {
             throw new SimulationFailure(
                 "not-settled",
@@ -146,10 +153,27 @@ internal sealed class Simulation
                         "; ",
                         cluster
                             .Members.Where(m => m.IsUp)
-                            .Select(m => $"n{m.Number} goes by {MembershipChecker.Text(m.Process.Core.Configuration)}")
+                            .Select(m =>
+                                $"n{m.Number} ({m.Id}) goes by {MembershipChecker.Text(m.Process.Core.Configuration)}"
+                            )
                     )
             );
         }
+    }
+
+    /// <summary>
+    /// A learner whose disk is gone, beside the member of its name. The leader removes it after a minute of its own clock,
+    /// which may run at little more than half the speed.
+    /// </summary>
+    private bool HasLostLearner()
+    {
+        Configuration now = cluster.Checker.Membership.Newest.Configuration;
+        return now.Members.Any(m =>
+            m.Role == MemberRole.Learner
+            && cluster.Members[cluster.NumberOf(m.Id)].Id is var running
+            && running != m.Id
+            && now.Find(running)?.Name == m.Name
+        );
     }
 
     private bool IsSettled()

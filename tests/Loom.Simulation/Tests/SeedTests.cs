@@ -41,6 +41,7 @@ internal sealed class SeedTests
         (500880, "an open place was taken by one disk, and by the next after that was emptied, which is no fault"),
         (505849, "a leader that did not know whose votes they were gave more votes than there had been"),
         (625246, "the simulator gave a standby less time than its window of one entry needs to catch up"),
+        (631793, "the simulator did not wait the minute after which a leader removes a learner that is gone"),
     ];
 
     [Test]
