@@ -93,6 +93,11 @@ internal static class LoomStoreFactory
             log.LogWarning("{Contradiction}", contradiction);
         }
 
+        if (ListedMembers.OverruledGoal(options, cluster) is { } goal)
+        {
+            log.LogWarning("{Goal}", goal);
+        }
+
         if (PreferredPlaces.Unknown(options, cluster) is { } unknown)
         {
             log.LogWarning("{Unknown}", unknown);

@@ -35,7 +35,7 @@ class Members:
         free = [h for h in self.lab.s["hosts"] if h not in self.names and h != "cl"]
         if not free: return None
         new = rng.choice(free); at = self.lab.s["hosts"][new]; url = f"http://{at['ip']}:2380"
-        self.ask("add", new, "--datacenter", at["site"], "--peer-urls", url)
+        self.ask("add", new, "--datacenter", at["site"], "--peer-urls", url, "--accept-risk", "the laboratory grows one by one")
         others = [f"{h}@{self.lab.s['hosts'][h]['site']}=http://{self.lab.s['hosts'][h]['ip']}:2380" for h in self.names]
         self.lab.disk(new, self.lab.target.get("disk_mb", 256)); self.lab.lists.pop(new, None)
         self.joining = ["--initial-cluster-state", "existing", "--initial-cluster", ",".join([f"{new}@{at['site']}={url}", *others])]

@@ -51,7 +51,7 @@ internal static class ForgottenMark
             && read.Length == HeadBytes + BinaryPrimitives.ReadUInt16LittleEndian(read[6..])
             && BinaryPrimitives.ReadUInt32LittleEndian(read[8..]) == SmallFile.Checksum(read);
         throw OutOfDate(
-            path,
+            directory,
             intact
                 ? Encoding.UTF8.GetString(read[HeadBytes..])
                 : "it says that this directory is out of date, in words that are damaged"

@@ -209,9 +209,12 @@ internal sealed class MemberStart : IDisposable
         return Join(decision);
     }
 
-    /// <summary>A cluster that has a leader needs no recovery, which would begin a second one.</summary>
+    /// <summary>
+    /// A cluster that has a leader needs no recovery, which would begin a second one. Members that refuse this one do
+    /// not tell it whether they have one.
+    /// </summary>
     private string RecoveryAdvice() =>
-        peers.Formation.HeardOfLeader
+        peers.Formation.HeardOfLeader || peers.Formation.IsRefused
             ? ""
             : $" If a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
 

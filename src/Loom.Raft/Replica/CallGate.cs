@@ -32,7 +32,7 @@ internal sealed class CallGate(
 
     /// <summary>Why a new call is refused now, or 0.</summary>
     public RaftErrorCode Refusal(long now, bool isWrite) =>
-        effects.Failure is not null ? RaftErrorCode.Failed
+        effects.Failure is not null ? effects.FailureCode
         : IsStopped ? RaftErrorCode.Stopped
         : core.NoQuorum(now) ? RaftErrorCode.NoQuorum
         : exchange.IsQuarantined ? RaftErrorCode.Corruption

@@ -314,6 +314,6 @@ internal sealed class ReplicaCore
         effects.LogWork = false;
         effects.NextWake = long.MaxValue;
         consensus.DropHeld();
-        calls.ConcludeAll(RaftErrorCode.Failed);
+        calls.ConcludeAll(effects.FailureCode);
     }
 }

@@ -71,6 +71,10 @@ internal sealed class ReplicaEffects
     /// </summary>
     public Exception? Failure { get; set; }
 
+    /// <summary>What callers hear after a <see cref="Failure"/>. A member that was removed has only stopped.</summary>
+    public RaftErrorCode FailureCode =>
+        Failure is RaftException { Code: RaftErrorCode.Stopped } ? RaftErrorCode.Stopped : RaftErrorCode.Failed;
+
     public void Clear()
     {
         Control.Clear();

@@ -25,7 +25,7 @@ internal sealed class Transfers(
     {
         if (effects.Failure is not null)
         {
-            End(request, RaftErrorCode.Failed);
+            End(request, effects.FailureCode);
             return;
         }
 

@@ -11,12 +11,18 @@ namespace Loom.Raft.Topology;
 /// <param name="missing">Members of any role that cannot be counted on now.</param>
 internal sealed class ChangeProof(Configuration current, Configuration wanted, IReadOnlyCollection<MemberId> missing)
 {
+    public const string WayToAccept = "accept the risk with a reason (--accept-risk, MembershipChange.AcceptRisk)";
+
     private readonly PlacementProof before = PlacementProof.Of(current, missing);
     private readonly PlacementProof after = PlacementProof.Of(wanted, missing);
     private readonly Configuration joint = JointConsensus.Towards(current, wanted) ?? wanted;
 
     /// <summary>Less may be lost afterwards.</summary>
     public bool ToleratesLess => after.ToleratesLessThan(before);
+
+    /// <summary>Where <see cref="ToleratesLess"/>: what may be lost before and after, with a counter-example.</summary>
+    public string Difference =>
+        $"the cluster can lose {Tolerated(before)} now, and {Tolerated(after)} afterwards: {CounterExample.Of(wanted, missing, Newly())}";
 
     /// <summary>The members that are there now could not commit this change, nor anything after it.</summary>
     public bool StopsWrites => before.AnyMembers >= 0 && (after.AnyMembers < 0 || StopsHalfWay);
@@ -36,7 +42,7 @@ internal sealed class ChangeProof(Configuration current, Configuration wanted, I
         : StopsWrites
             ? $"nothing could be written afterwards: {CounterExample.Of(wanted, missing, new Loss([], []))}; start the missing members first, or take their votes in the same change"
         : ToleratesLess && string.IsNullOrWhiteSpace(acceptRisk)
-            ? $"the cluster can lose {Tolerated(before)} now, and {Tolerated(after)} afterwards: {CounterExample.Of(wanted, missing, Newly())}; change other members in the same step, or accept the risk with a reason (--accept-risk, MembershipChange.AcceptRisk)"
+            ? $"{Difference}; change other members in the same step, or {WayToAccept}"
         : null;
 
     /// <summary>A smallest loss of the kind that was harmless before.</summary>

@@ -13,11 +13,23 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
     /// <param name="status">What that member knows of the others. Only the leader knows who is in step; elsewhere every
     /// member counts as in step.</param>
     /// <exception cref="MembershipRefusedException">The cluster would refuse the change.</exception>
+    /// <exception cref="RaftException">NoQuorum: that member hears no leader.</exception>
     public static MembershipPreview Of(Configuration current, MembershipChange change, RaftNodeStatus status)
     {
         ArgumentNullException.ThrowIfNull(current);
         ArgumentNullException.ThrowIfNull(change);
         ArgumentNullException.ThrowIfNull(status);
+        if (status.NoQuorum)
+        {
+            throw new RaftException(
+                RaftErrorCode.NoQuorum,
+                "No leader with a quorum of voters is heard, so the members cannot change.",
+                WriteOutcome.NotApplied
+            );
+        }
+
+        JoiningProof.Require(current, change, status.MissingVoters);
+
         // Of today's voters the leader knows more than a member that has lost its own connection.
         MemberId[] missing =
         [
@@ -31,7 +43,7 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
         PlannedChange planned = MembershipPlan.UnknownOf(current, change)
             ?? new MembershipPlan(current, IsInStep).Apply(change).Prove(current, missing, change.AcceptRisk);
         return planned.Wanted is { } wanted
-            ? new MembershipPreview(wanted, FurtherLosses.Sentence(wanted, missing, status.NoQuorum, status.CutLinks))
+            ? new MembershipPreview(wanted, FurtherLosses.Sentence(wanted, missing, noQuorum: false, status.CutLinks))
             : throw new MembershipRefusedException(planned.Refusal, planned.Reason);
 
         bool IsInStep(MemberId id) =>

@@ -7,7 +7,8 @@ namespace Loom.Server.Cli;
 
 /// <summary>
 /// Calls of the command line: each goes to the first endpoint that can be connected to. An endpoint that took the
-/// request is never left for another one, because a write might then happen twice.
+/// request is never left for another one, because a write might then happen twice. A member that stops, and says that it
+/// applied nothing, did not take it.
 /// </summary>
 internal sealed class NodeClient : IDisposable
 {
@@ -201,7 +202,8 @@ internal sealed class NodeClient : IDisposable
 
     private async Task<T> CallAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call, bool write)
     {
-        CommandException? unreachable = null;
+        CommandException? unreachable = null,
+            stopping = null;
         foreach ((string endpoint, GrpcChannel channel) in channels)
         {
             try
@@ -228,6 +230,12 @@ internal sealed class NodeClient : IDisposable
             {
                 CommandException translated =
                     exception as CommandException ?? RpcFailure.Translate((RpcException)exception, write, endpoint);
+                if (exception is RpcException fault && RpcFailure.IsLeftForAnother(fault, write))
+                {
+                    stopping ??= translated;
+                    continue;
+                }
+
                 if (translated.ExitCode != ExitCode.Unreachable)
                 {
                     throw translated;
@@ -235,6 +243,11 @@ internal sealed class NodeClient : IDisposable
 
                 unreachable ??= translated;
             }
+        }
+
+        if (stopping is not null)
+        {
+            throw stopping;
         }
 
         throw channels.Count == 1

@@ -45,6 +45,11 @@ internal static class RpcFailure
         return false;
     }
 
+    /// <summary>The member stops or was removed, and has changed nothing: the next endpoint may be tried.</summary>
+    public static bool IsLeftForAnother(RpcException exception, bool write) =>
+        exception.Trailers.GetValue(EtcdError.CodeTrailer) == "LOOM1010"
+        && (!write || exception.Trailers.GetValue(EtcdError.OutcomeTrailer) == "not-applied");
+
     public static CommandException Translate(RpcException exception, bool write, string endpoint)
     {
         string? code = exception.Trailers.GetValue(EtcdError.CodeTrailer);

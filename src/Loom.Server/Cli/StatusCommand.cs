@@ -251,7 +251,9 @@ internal static class StatusCommand
                 ? Missing(rows) is var missing && newest.LeaderId == newest.MemberId && missing.All(m => m.Missing)
                     ? newest.Placement
                     : LossSentence.Of(newest.Members, missing, newest.PlacementGoal, Cuts(rows))
-                : "No quorum: writes and linearizable reads wait for a majority of the voters. Start those that do not answer, or repair their connections. If they are lost for good, stop the others and run: loom recover DIR."
+                : Answers(rows).All(answer => answer.ClusterId == 0)
+                    ? "The cluster has not formed yet. It forms once every voter of the list is started, and the others reach it."
+                    : "No quorum: writes and linearizable reads wait for a majority of the voters. Start those that do not answer, or repair their connections. If they are lost for good, stop the others and run: loom recover DIR."
         );
     }
 

@@ -110,8 +110,8 @@ internal static class StoreSettings
         return datacenters.Length >= 2
             ? PlacementGoal.TwoDatacenters
             : throw new ConfigurationException(
-                "--placement-goal two-datacenters needs voters in two datacenters, and all are in one",
-                "put a voter into another datacenter, or leave the goal out"
+                "--placement-goal two-datacenters needs voters in two datacenters, and --initial-cluster does not list two",
+                "put a voter into another datacenter, or leave the goal out; a used data directory keeps the goal of its cluster"
             );
     }
 

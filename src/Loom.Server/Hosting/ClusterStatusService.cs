@@ -33,7 +33,18 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
         else
         {
             members = await store.Cluster.ChangeAsync(change, context.CancellationToken).ConfigureAwait(false);
-            response.Placement = store.Status.Placement;
+
+            // A member that has removed itself never gets the entry that ends the joint configuration.
+            RaftNodeStatus now = store.Status.Raft;
+            response.Placement = FurtherLosses.Sentence(
+                members with
+                {
+                    OutgoingVoters = [],
+                },
+                now.MissingVoters,
+                noQuorum: false,
+                now.CutLinks
+            );
         }
 
         RaftNodeStatus raft = store.Status.Raft;

@@ -37,16 +37,25 @@ internal static class ListedMembers
         // While a vote is lent, two members do not have the roles that they have in the list.
         bool isVoteLent = cluster.Members.Any(member => member.Role == MemberRole.Suspended);
         return listed.SequenceEqual(members)
-            ? options
-                .InitialCluster.Select(member =>
+            ? OneLine(
+                options.InitialCluster.Select(member =>
                 {
                     Member known = cluster.Members.Last(known => known.Name == member.Name);
                     return Difference(member, isVoteLent ? known with { Role = member.Role } : known, options.Name);
                 })
-                .FirstOrDefault(difference => difference is not null)
+            )
             : $"The data in {options.DataDirectory} belongs to a cluster of {string.Join(", ", members)}. The list of members ({string.Join(", ", listed)}) differs and is ignored: it counts only when a cluster forms. "
                 + $"To change the members of this cluster, use loom member add and loom member remove ({Guide}). Then correct the list.";
     }
+
+    /// <summary>
+    /// One line for the log; null: the cluster has the goal that was asked for, or a stricter one than the default.
+    /// </summary>
+    public static string? OverruledGoal(LoomOptions options, Configuration cluster) =>
+        options.PlacementGoal == PlacementGoal.TwoDatacenters && cluster.Goal == PlacementGoal.Majority
+            ? "The placement goal two-datacenters is ignored: it counts only when a cluster forms. This cluster acknowledges a write that any majority of the voters has flushed. "
+                + "To change the goal, take a backup, and make a new cluster of it with loom restore --placement-goal two-datacenters."
+            : null;
 
     /// <summary>A start without a list, which only says where this member is reached.</summary>
     private static string? TakenAddress(InitialMember self, Configuration cluster) =>
@@ -68,12 +77,16 @@ internal static class ListedMembers
                 ? $"To change a datacenter, remove the member and add it again ({Guide})."
             : IsStandby(listed.Role) != IsStandby(member.Role)
                 ? "To change a role, use loom member promote or loom member demote."
-            : isMoved ? $"It changes when {listed.Name} itself is started with another address."
+            : isMoved
+                ? $"It changes by itself once {listed.Name} runs at its new address and the leader has reached it there."
             : null;
         return way is null
             ? null
             : $"The list of members has {Describe(listed.Name, listed.Datacenter, listed.Role, listed.PeerUrls)}, and the cluster has {Describe(member.Name, member.Datacenter, member.Role, member.PeerUrls)}. The cluster's own entry counts. {way}";
     }
+
+    private static string? OneLine(IEnumerable<string?> differences) =>
+        string.Join(' ', differences.OfType<string>()) is { Length: > 0 } line ? line : null;
 
     private static bool IsStandby(MemberRole role) => role == MemberRole.Standby;
 

@@ -177,10 +177,15 @@ public sealed class MembershipTests
         MembershipChange change = Shrink(cluster, gone);
         await cluster.StopAsync(gone);
         await cluster[leader].ChangeMembersAsync(change, RealCluster.Soon());
-        RaftException refused = await RealCluster.Thrown(() =>
-            cluster.StartAsync(gone, seekLimit: TimeSpan.FromSeconds(3))
-        );
-        Assert.That(refused.Message, Does.Contain("it was removed").And.Not.Contain("loom recover"));
+
+        // The first start hears of the removal from the others. The second finds it in its directory.
+        for (int start = 0; start < 2; start++)
+        {
+            RaftException refused = await RealCluster.Thrown(() =>
+                cluster.StartAsync(gone, seekLimit: TimeSpan.FromSeconds(3))
+            );
+            Assert.That(refused.Message, Does.Contain("it was removed").And.Not.Contain("loom recover"));
+        }
     }
 
     [Test]
@@ -192,6 +197,10 @@ public sealed class MembershipTests
         await cluster[leader].ChangeMembersAsync(Shrink(cluster, gone), RealCluster.Soon());
         await cluster[gone].WaitAsync(s => s.Role == NodeRole.Failed, RealCluster.Soon());
         Assert.That(cluster[gone].Status.Failure, Does.Contain($"{gone}").And.Contain("not a member of this cluster"));
+        RaftException late = await RealCluster.Thrown(async () =>
+            await cluster[gone].ProposeAsync("x"u8.ToArray(), RealCluster.Soon())
+        );
+        Assert.That((late.Code, late.Outcome), Is.EqualTo((RaftErrorCode.Stopped, WriteOutcome.NotApplied)));
         _ = await cluster[leader].ProposeAsync("x"u8.ToArray(), RealCluster.Soon());
     }
 

@@ -6,6 +6,15 @@ namespace Loom.Server.Tests.Cli;
 [TestFixture]
 internal sealed class MemberCommandTests
 {
+    private static readonly string[] FourthVoter =
+    [
+        "add",
+        "west2",
+        "--datacenter",
+        "west",
+        "--peer-urls",
+        "http://127.0.0.1:1",
+    ];
     private ServedCluster cluster = null!;
 
     [OneTimeSetUp]
@@ -18,13 +27,6 @@ internal sealed class MemberCommandTests
         }
 
         await cluster.ReadyAsync();
-        // The leader writes down where clients reach a member a moment after it has come.
-        DateTime until = DateTime.UtcNow.AddMinutes(1);
-        for (string list = "\t\n"; list.Contains("\t\n", StringComparison.Ordinal); await Task.Delay(20))
-        {
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), list);
-            list = (await RunAsync("list")).Output;
-        }
     }
 
     [OneTimeTearDown]
@@ -54,9 +56,19 @@ internal sealed class MemberCommandTests
     }
 
     [Test]
+    public async Task A_fourth_voter_in_three_datacenters_is_refused([Values] bool isDryRun)
+    {
+        // A voter that the leader has not heard yet does not count, and then no datacenter may be lost anyway.
+        await ServedCluster.UntilAsync(() => RunAsync([.. FourthVoter, "--dry-run"]), run => run.Code != 0);
+        CommandRun refused = await RunAsync(isDryRun ? [.. FourthVoter, "--dry-run"] : FourthVoter);
+        Assert.That(refused.Error, Does.Contain("LOOM1029").And.Contain("datacenter west").And.Contain("as learners"));
+        Assert.That((await RunAsync("list")).Output, Does.Not.Contain("west2"));
+    }
+
+    [Test]
     public async Task A_new_member_is_told_how_to_start()
     {
-        CommandRun added = await RunAsync("add", "west2", "--datacenter", "west", "--peer-urls", "http://127.0.0.1:1");
+        CommandRun added = await RunAsync([.. FourthVoter, "--accept-risk", "the fifth follows"]);
         Assert.That(added.Code, Is.Zero, added.Error);
         Assert.That(
             added.Error,

@@ -84,6 +84,29 @@ internal sealed class ListedMembersTests
         );
     }
 
+    [Test]
+    public async Task A_goal_that_the_cluster_was_not_formed_with_is_told()
+    {
+        await StartAllAsync("", Is.Null);
+        using WarningLines warnings = new();
+        LoomOptions options = Options("n1", "", warnings);
+        options.PlacementGoal = PlacementGoal.TwoDatacenters;
+        await using LoomStore store = await LoomStore.OpenAsync(options);
+        Assert.That(warnings.Text, Does.Contain("The placement goal two-datacenters is ignored"));
+        Assert.That(store.Status.Configuration.Goal, Is.EqualTo(PlacementGoal.Majority));
+    }
+
+    [Test]
+    public void Each_member_that_differs_is_named()
+    {
+        Configuration cluster = ClusterOf("n1", "n2", "n3");
+        three = [.. three.Select(member => member with { PeerUrls = [$"http://{member.Name}:1"] })];
+        Assert.That(
+            ListedMembers.Contradiction(Options("n1", "", null), cluster),
+            Does.Contain("has n2@n2=http://n2:1").And.Contain("has n3@n3=http://n3:1")
+        );
+    }
+
     /// <summary>It reads the log from its beginning, and there the cluster was another one.</summary>
     [Test]
     public void A_member_that_joins_is_not_told_of_a_cluster_of_long_ago() =>
