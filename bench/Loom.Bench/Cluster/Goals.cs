@@ -73,7 +73,7 @@ internal static class Goals
                 double ratio = ours.OpsPerSecond / theirs.OpsPerSecond;
                 text.AppendLine(
                     CultureInfo.InvariantCulture,
-                    $"| {name} | {clients} | ≥ {least} × | {Judged($"{ratio:0.0} ×", ratio >= least)} | {Of(ours)} | {Of(theirs)} |"
+                    $"| {name} | {clients} | ≥ {least} × | {Judged($"{Math.Floor(ratio * 100) / 100:0.00} ×", ratio >= least)} | {Of(ours)} | {Of(theirs)} |"
                 );
             }
         }
