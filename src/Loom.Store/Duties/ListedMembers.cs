@@ -54,7 +54,7 @@ internal static class ListedMembers
     public static string? OverruledGoal(LoomOptions options, Configuration cluster) =>
         options.PlacementGoal == PlacementGoal.TwoDatacenters && cluster.Goal == PlacementGoal.Majority
             ? "The placement goal two-datacenters is ignored: it counts only when a cluster forms. This cluster acknowledges a write that any majority of the voters has flushed. "
-                + "To change the goal, take a backup, and make a new cluster of it with loom restore --placement-goal two-datacenters."
+                + "To change the goal, take a backup, and make a new cluster of it with loom restore --placement-goal two-datacenters (LoomOptions.PlacementGoal)."
             : null;
 
     /// <summary>A start without a list, which only says where this member is reached.</summary>

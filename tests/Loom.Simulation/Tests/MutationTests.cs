@@ -15,6 +15,12 @@ internal sealed class MutationTests
     [Parallelizable(ParallelScope.All)]
     public void A_broken_rule_is_caught(MutationLine mutation)
     {
+        // That checker waits for 1.5 million steps.
+        if (mutation.By == "runaway")
+        {
+            TestRun.RequireTime();
+        }
+
         SeedReport report = MutationTable.Run(mutation.Name, mutation.Seed!.Value);
         Assert.That(
             report.Failure,

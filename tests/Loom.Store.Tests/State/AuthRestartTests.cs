@@ -156,6 +156,7 @@ internal sealed class AuthRestartTests
     [Test]
     public async Task A_token_in_use_on_one_member_lives_on_all()
     {
+        TestRun.RequireTime();
         LoomStore[] stores = await OpenThreeAsync(TimeSpan.FromSeconds(4));
         try
         {
