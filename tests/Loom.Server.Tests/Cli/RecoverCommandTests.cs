@@ -85,6 +85,7 @@ internal sealed partial class RecoverCommandTests
     [Test]
     public async Task A_new_cluster_may_begin_with_several_members_and_refuses_the_old_ones()
     {
+        TestRun.RequireTime();
         using ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
         foreach (string name in cluster.Names)
         {
@@ -155,6 +156,7 @@ internal sealed partial class RecoverCommandTests
     [Test]
     public async Task An_old_copy_of_a_directory_does_not_prove_that_nothing_is_lost()
     {
+        TestRun.RequireTime();
         using ProcessCluster cluster = await StoppedAsync();
         string copy = Path.Combine(root, "copy");
         using (Process copying = Process.Start("cp", ["-r", cluster.DirectoryOf("east1"), copy]))

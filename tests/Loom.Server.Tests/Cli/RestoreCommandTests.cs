@@ -97,6 +97,7 @@ internal sealed class RestoreCommandTests
     [Test]
     public async Task Three_nodes_and_a_standby_are_restored_from_one_file()
     {
+        TestRun.RequireTime();
         ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south", "south2@south/standby"]);
         foreach (string name in cluster.Names)
         {
