@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
@@ -222,7 +223,13 @@ internal sealed class MemberDirectory : IDisposable
     /// A part of this process that could not be ended still writes here. The next one to open the directory must not
     /// meet it, so the lock ends with the process.
     /// </summary>
-    public void StayLocked() => staysLocked = true;
+    public void StayLocked()
+    {
+        staysLocked = true;
+
+        // Never freed: the garbage collector would close the lock's file once nothing refers to it.
+        _ = GCHandle.Alloc(hold);
+    }
 
     public void Dispose()
     {

@@ -96,13 +96,23 @@ public sealed class CheckpointHostTests
     [Test]
     public async Task A_directory_in_which_the_machine_may_still_write_stays_locked()
     {
-        Machine machine = new() { OnClose = () => throw new IOException("a thread hangs in the disk") };
-        RaftNode node = await OpenAsync(machine);
-        await node.DisposeAsync();
+        await Task.Run(OpenAndCloseAsync);
+
+        // The lock's file must outlive the node: the collector closes a handle that nothing refers to.
+        await Task.Delay(100);
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
         Assert.That(
             () => OpenAsync(new Machine()),
             Throws.InstanceOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.CannotOpen)
         );
+
+        async Task OpenAndCloseAsync()
+        {
+            Machine machine = new() { OnClose = () => throw new IOException("a thread hangs in the disk") };
+            RaftNode node = await OpenAsync(machine);
+            await node.DisposeAsync();
+        }
     }
 
     private async Task<RaftNode> OpenAsync(Machine machine, Func<long>? now = null)

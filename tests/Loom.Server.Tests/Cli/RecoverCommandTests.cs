@@ -156,7 +156,6 @@ internal sealed partial class RecoverCommandTests
     [Test]
     public async Task An_old_copy_of_a_directory_does_not_prove_that_nothing_is_lost()
     {
-        TestRun.RequireTime();
         using ProcessCluster cluster = await StoppedAsync();
         string copy = Path.Combine(root, "copy");
         using (Process copying = Process.Start("cp", ["-r", cluster.DirectoryOf("east1"), copy]))
