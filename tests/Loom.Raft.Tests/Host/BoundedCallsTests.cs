@@ -43,7 +43,8 @@ public sealed class BoundedCallsTests
     }
 
     /// <summary>
-    /// Method: the clock of the loop's thread stands still until the test lets it go, so that nothing is answered.
+    /// Method: the clock stands still until the test lets it go, so that nothing is answered. It does so for all threads
+    /// of the member, because each of them may run the loop.
     /// </summary>
     [Test]
     public async Task Transfers_that_nobody_answers_are_bounded()
@@ -54,7 +55,7 @@ public sealed class BoundedCallsTests
         {
             Now = () =>
             {
-                if (Thread.CurrentThread.Name == "loom loop")
+                if (Thread.CurrentThread.Name?.StartsWith("loom ", StringComparison.Ordinal) == true)
                 {
                     go.Wait();
                 }
@@ -68,9 +69,10 @@ public sealed class BoundedCallsTests
         [
             .. Enumerable.Range(0, WaitingCalls.MaxTransfers).Select(_ => node.TransferLeadershipAsync().AsTask()),
         ];
-        RaftException refused = await RealCluster.Thrown(async () => await node.TransferLeadershipAsync());
-        Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.Overloaded));
+        Task oneMore = node.TransferLeadershipAsync().AsTask();
         go.Set();
+        RaftException refused = await RealCluster.Thrown(() => oneMore.WaitAsync(RealCluster.Soon()));
+        Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.Overloaded));
         foreach (Task call in waiting)
         {
             Assert.That(
