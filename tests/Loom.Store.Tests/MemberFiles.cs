@@ -16,11 +16,18 @@ internal static class MemberFiles
                 ),
         ];
 
-    /// <summary>Copies a directory, also while a member runs in it.</summary>
+    /// <summary>
+    /// Copies a directory, also while a member runs in it. The log comes last: a checkpoint or a synced end that is
+    /// ahead of it would be damage (L4, L9).
+    /// </summary>
     public static void Copy(string from, string to)
     {
         Directory.CreateDirectory(to);
-        foreach (string path in Directory.EnumerateFiles(from))
+        foreach (
+            string path in Directory
+                .EnumerateFiles(from)
+                .OrderBy(file => Path.GetFileName(file).Contains(".log", StringComparison.Ordinal))
+        )
         {
             if (Path.GetFileName(path) == "lock")
             {
@@ -33,7 +40,9 @@ internal static class MemberFiles
             source.CopyTo(copy);
         }
 
-        foreach (string path in Directory.EnumerateDirectories(from))
+        foreach (
+            string path in Directory.EnumerateDirectories(from).OrderBy(folder => Path.GetFileName(folder) == "raft")
+        )
         {
             Copy(path, Path.Combine(to, Path.GetFileName(path)));
         }
