@@ -3,7 +3,7 @@ using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
 using Loom.Server.Cli;
 using Loom.Server.Hosting.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

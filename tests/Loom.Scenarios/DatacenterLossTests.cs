@@ -1,6 +1,6 @@
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

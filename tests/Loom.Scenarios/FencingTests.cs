@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Loom.Scenarios.Processes;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

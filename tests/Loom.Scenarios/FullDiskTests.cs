@@ -6,7 +6,7 @@ using Grpc.Core;
 using Loom.Scenarios.Processes;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Loom.Scenarios.Processes;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Scenarios.Processes;
 using Loom.Server.Etcd.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

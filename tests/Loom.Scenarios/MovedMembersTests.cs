@@ -2,7 +2,7 @@ using System.Globalization;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
 using Loom.Server.Hosting.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

@@ -4,7 +4,7 @@ using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios;

@@ -2,7 +2,7 @@ using System.Reflection;
 using Loom.Raft;
 using Loom.Server.Errors;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests;
 

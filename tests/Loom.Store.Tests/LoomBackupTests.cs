@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Loom.Store.Tests.Snapshots;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;

@@ -1,5 +1,5 @@
 using Loom.Raft;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Conditions;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Loom.Raft;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Conditions;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Loom.Raft;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;

@@ -1,5 +1,5 @@
 using Loom.Raft.Transport;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Formation;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Loom.Raft.Host;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;

@@ -1,7 +1,7 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -141,7 +141,7 @@ public sealed class RejoinTests
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         string running = await FollowerAsync(cluster);
-        int port = Loom.Testing.FreePorts.Take();
+        int port = Loom.TestSupport.FreePorts.Take();
         RaftNodeOptions options = cluster.Options(running);
         options.DataDirectory = cluster.DirectoryOf("second");
         options.ListenPeerUrls = [$"http://127.0.0.1:{port}"];

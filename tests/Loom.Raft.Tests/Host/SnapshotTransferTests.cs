@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;

@@ -3,7 +3,7 @@ using CsCheck;
 using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 using Loom.Shared;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Snapshots;

@@ -1,6 +1,6 @@
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Raft.Tests.Snapshots;
 

@@ -1,7 +1,7 @@
 using CsCheck;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Snapshots;

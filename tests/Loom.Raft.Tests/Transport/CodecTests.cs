@@ -2,7 +2,7 @@ using CsCheck;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Transport;

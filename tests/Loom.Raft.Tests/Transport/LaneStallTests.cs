@@ -1,7 +1,7 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Transport;

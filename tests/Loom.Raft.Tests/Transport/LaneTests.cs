@@ -4,7 +4,7 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
 using Loom.Shared;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 

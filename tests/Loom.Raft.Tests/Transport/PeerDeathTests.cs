@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Net.Sockets;
 using Loom.Raft.Transport;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Transport;

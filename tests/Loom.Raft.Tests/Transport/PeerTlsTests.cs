@@ -8,7 +8,7 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
 using Loom.Server.Certificates;
 using Loom.Shared;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Transport;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Loom.Scenarios.Processes;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Patroni;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
 

@@ -5,7 +5,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
 

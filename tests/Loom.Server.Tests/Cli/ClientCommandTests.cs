@@ -5,7 +5,7 @@ using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

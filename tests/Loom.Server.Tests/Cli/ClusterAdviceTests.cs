@@ -1,6 +1,6 @@
 using Loom.Server.Errors;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

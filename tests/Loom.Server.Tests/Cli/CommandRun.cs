@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Diagnostics;
 using Loom.Server.Cli;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

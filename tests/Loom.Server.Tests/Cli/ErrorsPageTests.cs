@@ -3,7 +3,7 @@ using System.Text;
 using Grpc.Core;
 using Loom.Server.Etcd.Translation;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -1,5 +1,5 @@
 using Loom.Server.Errors;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grpc.Net.Client;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

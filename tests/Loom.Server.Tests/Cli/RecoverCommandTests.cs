@@ -6,7 +6,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Server.Etcd.Protos;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

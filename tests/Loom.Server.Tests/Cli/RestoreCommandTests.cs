@@ -6,7 +6,7 @@ using Grpc.Net.Client;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

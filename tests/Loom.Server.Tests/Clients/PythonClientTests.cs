@@ -2,7 +2,7 @@ using Grpc.Net.Client;
 using Loom.Server.Cli;
 using Loom.Server.Tests.Hosting;
 using Loom.Server.Tests.Tls;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Clients;
 

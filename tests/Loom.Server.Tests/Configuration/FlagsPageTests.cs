@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Loom.Server.Configuration;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Configuration;
 

@@ -4,7 +4,7 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Etcd;
 

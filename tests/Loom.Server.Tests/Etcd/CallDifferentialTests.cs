@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 using static Loom.Server.Etcd.Protos.RangeRequest.Types;
 
 namespace Loom.Server.Tests.Etcd;

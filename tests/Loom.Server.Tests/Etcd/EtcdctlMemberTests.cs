@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Etcd;
 

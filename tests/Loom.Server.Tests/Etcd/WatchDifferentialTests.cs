@@ -3,7 +3,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Etcd;
 

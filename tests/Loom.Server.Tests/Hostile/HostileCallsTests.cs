@@ -7,7 +7,7 @@ using Grpc.Net.Client;
 using Loom.Server.Etcd.Gateway;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 using GrpcMethod = Grpc.Core.Method<byte[], byte[]>;
 
 namespace Loom.Server.Tests.Hostile;

@@ -5,7 +5,7 @@ using System.Text;
 using Loom.Server.Tests.Hosting;
 using Loom.Server.Tests.Tls;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hostile;
 

@@ -1,7 +1,7 @@
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Shared;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -7,7 +7,7 @@ using Loom.Server.Cli;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Cli;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

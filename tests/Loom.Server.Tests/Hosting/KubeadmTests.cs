@@ -1,5 +1,5 @@
 using Loom.Server.Tests.Tls;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Server.Etcd;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -5,7 +5,7 @@ using Loom.Server.Configuration;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Loom.Server.Tests.Hosting;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Net.Client;
 using Loom.Server.Etcd.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

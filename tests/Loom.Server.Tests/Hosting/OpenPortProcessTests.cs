@@ -1,6 +1,6 @@
 using Loom.Raft;
 using Loom.Server.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -4,7 +4,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Server.Cli;
 using Loom.Server.Etcd.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Net.Client;
 using Loom.Server.Etcd.Protos;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Loom.Server.Cli;
 using Loom.Server.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -3,7 +3,7 @@ using Loom.Server.Configuration;
 using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Loom.Testing;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Words;
 

@@ -1,7 +1,7 @@
 using CsCheck;
 using Loom.Store.Commands;
 using Loom.Store.Model;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Commands;

@@ -7,7 +7,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
 using Loom.Store.Watch;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Commands;

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Duties;
 using Loom.Store.Tests.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Duties;

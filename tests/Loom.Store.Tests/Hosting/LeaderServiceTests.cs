@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Raft;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using NUnit.Framework;

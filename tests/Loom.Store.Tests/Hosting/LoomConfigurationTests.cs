@@ -3,7 +3,7 @@ using System.Security.Authentication;
 using System.Text;
 using Loom.Raft;
 using Loom.Store.Hosting;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using NUnit.Framework;
 

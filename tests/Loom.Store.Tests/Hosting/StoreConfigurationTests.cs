@@ -1,6 +1,6 @@
 using System.Text;
 using Loom.Raft;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Locks;

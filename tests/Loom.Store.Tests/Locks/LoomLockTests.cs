@@ -1,6 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Locks;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
 

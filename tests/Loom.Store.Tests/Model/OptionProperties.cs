@@ -1,7 +1,7 @@
 using System.Collections;
 using System.Reflection;
 using Loom.Shared;
-using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Tests.Model;

@@ -1,5 +1,5 @@
 using Loom.Store.Mvcc;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;

@@ -1,7 +1,7 @@
 using System.Text;
 using CsCheck;
 using Loom.Store.Mvcc;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;

@@ -1,6 +1,6 @@
 using CsCheck;
 using Loom.Store.Mvcc;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;

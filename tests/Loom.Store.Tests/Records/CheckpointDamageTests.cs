@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Loom.Store.Records;
 using Loom.Store.State;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Records;

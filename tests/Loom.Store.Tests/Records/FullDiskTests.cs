@@ -4,7 +4,7 @@ using Loom.Raft;
 using Loom.Shared;
 using Loom.Store.Mvcc;
 using Loom.Store.Records;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Records;

@@ -1,4 +1,4 @@
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Records;

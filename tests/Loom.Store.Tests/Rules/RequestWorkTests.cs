@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Rules;

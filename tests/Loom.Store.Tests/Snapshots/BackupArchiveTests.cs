@@ -4,7 +4,7 @@ using System.Text;
 using Loom.Raft;
 using Loom.Shared;
 using Loom.Store.Snapshots;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Snapshots;

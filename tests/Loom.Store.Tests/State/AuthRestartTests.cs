@@ -3,7 +3,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Tests.Records;
 using Loom.Store.Tests.Snapshots;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.State;

@@ -1,5 +1,5 @@
 using Loom.Store.State;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.State;

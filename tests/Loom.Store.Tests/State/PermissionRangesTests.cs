@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using CsCheck;
 using Loom.Store.Model;
 using Loom.Store.State;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.State;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Watch;

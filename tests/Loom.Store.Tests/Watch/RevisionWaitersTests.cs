@@ -2,7 +2,7 @@ using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Store.Watch;
-using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Watch;

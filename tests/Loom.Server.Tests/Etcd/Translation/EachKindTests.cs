@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Loom.Server.Etcd.Translation;
 using Loom.Store;
-using Loom.Testing;
+using Loom.TestSupport;
 using Wire = Loom.Server.Etcd.Protos;
 
 namespace Loom.Server.Tests.Etcd.Translation;

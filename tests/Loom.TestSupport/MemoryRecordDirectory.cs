@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Mvcc;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// The twin of the records directory for the simulator and for tests: what a member's disk keeps of its records, with

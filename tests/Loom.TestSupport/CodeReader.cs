@@ -4,7 +4,7 @@ using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>An assembly with its symbols: its code, and the folder of the source of each type. A type without a namespace of its own (a lambda's) belongs to its outermost type.</summary>
 internal sealed class CodeReader : IDisposable

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Reflection.Metadata;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>One type of an assembly that uses another: in a signature, a field, a base type or the body of a method.</summary>
 /// <param name="Folder">The folder of the user's source below its project; empty for the project's own folder, <c>Shared</c> for src/Shared.</param>

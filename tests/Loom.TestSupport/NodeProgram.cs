@@ -1,4 +1,4 @@
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// What tests start as <c>loom</c>: the ordinary build beside them. With LOOM_APP=DIRECTORY (an absolute

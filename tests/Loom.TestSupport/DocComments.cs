@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>What an editor shows for the properties of a public type.</summary>
 public static partial class DocComments

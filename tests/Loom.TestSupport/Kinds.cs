@@ -1,7 +1,7 @@
 using System.Reflection;
 using Loom.Store;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// One value of each kind, made by reflection: a test that runs each kind through a switch covers a new kind by itself.

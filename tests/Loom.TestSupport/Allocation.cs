@@ -1,4 +1,4 @@
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>How many bytes some work allocates.</summary>
 internal static class Allocation

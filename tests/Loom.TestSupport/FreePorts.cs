@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// Free loopback ports, none given twice by this process. They lie below the range from which the kernel takes ports

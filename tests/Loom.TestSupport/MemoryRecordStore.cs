@@ -1,7 +1,7 @@
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// The twin of the FASTER store for the simulator and for tests: same contract, nothing on a disk. What survives it is

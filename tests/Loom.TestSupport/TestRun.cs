@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using NUnit.Framework;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// What this run of the tests is asked for: LOOM_ROUNDS, how thorough it is (5 in <c>.ci/run</c>, 1 under a plain

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Reflection.Metadata;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>One use of another assembly's member in the code of an assembly: which folder and type uses it, and what it is ("System.Threading.Tasks.Task::Run").</summary>
 public readonly record struct MemberUse(string Folder, string Type, string Member);

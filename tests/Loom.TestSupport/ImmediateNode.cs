@@ -9,7 +9,7 @@ using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 
-namespace Loom.Testing;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// A node of one member that applies each proposal at once, in memory: for tests of the store and of the server that
