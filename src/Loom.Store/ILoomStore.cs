@@ -194,6 +194,12 @@ public interface ILoomStore : IAsyncDisposable
     /// </summary>
     ILoomStore As(LoomIdentity identity);
 
+    /// <summary>
+    /// The clock by which holders of this store's leases renew them. It is <see cref="TimeProvider.System"/>, except in a
+    /// store of the package Loom.Testing, whose clock the test moves. It can be read before the store is open.
+    /// </summary>
+    TimeProvider Time { get; }
+
     /// <summary>A consistent picture of this replica.</summary>
     LoomStatus Status { get; }
 }

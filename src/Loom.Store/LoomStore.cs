@@ -62,6 +62,9 @@ public sealed partial class LoomStore : ILoomStore
     /// <inheritdoc/>
     public LoomStatus Status => Replica.Status;
 
+    /// <inheritdoc/>
+    public TimeProvider Time => Volatile.Read(ref access)?.Replica.Time ?? TimeProvider.System;
+
     /// <summary>Whether there is a replica to call. Once open, a store stays so, also when it is closed.</summary>
     internal bool IsOpen => Volatile.Read(ref access) is not null;
 

@@ -45,7 +45,7 @@ internal sealed class Campaign
         for (int tries = 1; ; tries++)
         {
             RenewedLease lease = await RenewedLease
-                .GrantAsync(store, options.TimeToLive, options.TimeProvider, cancellationToken)
+                .GrantAsync(store, options.TimeToLive, options.TimeProvider ?? store.Time, cancellationToken)
                 .ConfigureAwait(false);
             LockHandle? hold = null;
             try

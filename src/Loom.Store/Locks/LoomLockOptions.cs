@@ -14,18 +14,16 @@ public sealed class LoomLockOptions
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// The clock of renewals. Default: the system's, counted so that a suspended machine knows how long it slept.
+    /// The clock of renewals. Default null: the store's (<see cref="ILoomStore.Time"/>). The system's clock is counted
+    /// so that a suspended machine knows how long it slept.
     /// </summary>
-    public TimeProvider TimeProvider { get; set; } = TimeProvider.System;
+    public TimeProvider? TimeProvider { get; set; }
 
     /// <summary>Where a lost hold is logged. Default null: nowhere.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 
     internal LoomLockOptions Copy() => (LoomLockOptions)MemberwiseClone();
 
-    internal void Check()
-    {
+    internal void Check() =>
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(TimeToLive, TimeSpan.Zero, nameof(TimeToLive));
-        ArgumentNullException.ThrowIfNull(TimeProvider);
-    }
 }

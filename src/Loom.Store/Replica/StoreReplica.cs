@@ -69,6 +69,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>They stay as they were at the start.</summary>
     public LoomOptions Options { get; }
 
+    /// <summary>The clock of what is done by time.</summary>
+    public TimeProvider Time => time;
+
     public LocalReads Reads { get; }
 
     public HashQueue Hashes { get; }
