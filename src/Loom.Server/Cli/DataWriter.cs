@@ -145,7 +145,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         return builder.ToString();
     }
 
-    private static void Bytes(Utf8JsonWriter json, string name, ByteString bytes)
+    public static void Bytes(Utf8JsonWriter json, string name, ByteString bytes)
     {
         if (TryText(bytes) is { } text)
         {

@@ -84,6 +84,7 @@ internal static class LoomCommandLine
                     KvCommands.Get(common),
                     KvCommands.Delete(common),
                     TxnCommand.Create(common),
+                    JobCommands.Create(common),
                     StatusCommand.Create(common),
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),

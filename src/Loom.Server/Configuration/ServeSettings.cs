@@ -60,6 +60,9 @@ internal sealed record ServeSettings
     /// <summary>Stop when standard input ends: a node that a demo or test started must not outlive it.</summary>
     public bool ExitWithInput { get; init; }
 
+    /// <summary>This node is one of <c>loom demo</c>, and runs its jobs.</summary>
+    public bool RunsDemoWorker { get; init; }
+
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <param name="sources">What was given.</param>
@@ -124,6 +127,7 @@ internal sealed record ServeSettings
             SignedTokens = Tokens(sources),
             LogLevel = Level(sources),
             ExitWithInput = sources.IsOn("exit-with-stdin"),
+            RunsDemoWorker = sources.IsOn("demo-worker"),
             Warnings = sources.Warnings,
         };
     }

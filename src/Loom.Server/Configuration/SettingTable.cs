@@ -190,6 +190,7 @@ internal static class SettingTable
             "false",
             "stop when standard input ends: for parents that may be killed"
         ),
+        new("demo-worker", SettingKind.Boolean, Hidden, "false", "run the jobs of loom demo in this node"),
         new("test-peer-delay", Text, Hidden, "", "DC=MS,...: round-trip time to add to frames from that datacenter"),
         // etcd's, without a meaning here
         .. Ignore(

@@ -4,20 +4,24 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Server.Etcd.Protos;
+using Loom.Server.Etcd.Translation;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The application of one datacenter. It keeps no state of its own: it creates clusters with their jobs and queued
-/// tasks (one transaction), claims queued tasks of any datacenter (compare and set), finishes them (one transaction:
-/// task, node, queue), and reads lists and documents from its local replica.
+/// The application of one datacenter. It keeps no state of its own: it creates clusters with their tasks and jobs (one
+/// transaction), saves sessions, and reads lists and documents from its local replica. <see cref="DemoWorker"/> does
+/// the jobs.
 /// </summary>
 internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, int seed)
 {
     private const int Writers = 3;
     private const int Readers = 2;
+    private const int WritesPerCluster = 40;
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(8);
     private readonly string site = balancer.Datacenter;
+    private readonly JobQueue jobs = new(balancer.ReadAsync, DemoWorker.Queue);
     private long written;
     private long nextId;
 
@@ -77,95 +81,39 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     }
 
     private Task WriteAsync(Random random, CancellationToken token) =>
-        random.Next(3) == 0 ? CreateClusterAsync(random, token) : WorkOnATaskAsync(random, token);
+        random.Next(WritesPerCluster) == 0 ? CreateClusterAsync(random, token) : VisitAsync(random, token);
 
-    /// <summary>A cluster, its job and three queued tasks appear together or not at all.</summary>
-    private async Task CreateClusterAsync(Random random, CancellationToken token)
+    /// <summary>A cluster, its three tasks and their jobs appear together or not at all.</summary>
+    private Task CreateClusterAsync(Random random, CancellationToken token)
     {
         string id = string.Create(CultureInfo.InvariantCulture, $"{site}-{Interlocked.Increment(ref nextId):D6}");
-        TxnRequest create = new();
-        create.Compare.Add(
-            new Compare
-            {
-                Key = Bytes("clusters/" + id),
-                Target = Compare.Types.CompareTarget.Create,
-                Result = Compare.Types.CompareResult.Equal,
-                CreateRevision = 0,
-            }
-        );
-        DemoWrites writes = new(create.Success);
-        writes.Put(
-            "clusters/" + id,
-            DemoDocuments.Cluster(id, "tenant1", "user" + random.Next(5), "PENDING", id + "-1", random)
-        );
-        writes.Put("jobs/" + id + "-1", DemoDocuments.Job(id + "-1", id, "RUNNING", 3));
+        TransactionBuilder create = new TransactionBuilder()
+            .When(Conditions.Missing("clusters/" + id))
+            .Put(Bytes("clusters/" + id).Memory, DemoDocuments.Cluster(id, "tenant1", "user" + random.Next(5), random));
         for (int t = 1; t <= 3; t++)
         {
-            string task = string.Create(CultureInfo.InvariantCulture, $"{id}-1-{t}");
-            writes.Put("tasks/" + task, DemoDocuments.Task(task, id + "-1", "QUEUED", "", 0));
-            writes.Put("queue/" + task, Encoding.UTF8.GetBytes(task));
+            string task = string.Create(CultureInfo.InvariantCulture, $"{id}-{t}");
+            create.Put(Bytes("tasks/" + task).Memory, DemoDocuments.Task(task, id, "QUEUED", "", 0));
+            jobs.Enqueue(create, Bytes(id).Memory, new JobOptions { Key = task });
         }
 
-        await TransactAsync(create, writes, token);
+        return TransactAsync(create.Build(), token);
     }
 
-    /// <summary>
-    /// Takes one queued task, no matter which client queued it. If two workers want the same one, the compare lets only
-    /// one of them take it.
-    /// </summary>
-    private async Task WorkOnATaskAsync(Random random, CancellationToken token)
+    /// <summary>The session of a user is state too, so every datacenter can serve that user.</summary>
+    private Task VisitAsync(Random random, CancellationToken token)
     {
-        RangeResponse queued = await balancer.Clients.Kv.RangeAsync(
-            new RangeRequest
-            {
-                Key = Bytes("queue/"),
-                RangeEnd = Bytes("queue0"),
-                Limit = 30,
-                Serializable = true,
-            },
-            deadline: Deadline(),
-            cancellationToken: token
+        string user = string.Create(CultureInfo.InvariantCulture, $"{site}-user{random.Next(200)}");
+        return TransactAsync(
+            new TransactionBuilder().Put(Bytes("sessions/" + user).Memory, DemoDocuments.Session(user, random)).Build(),
+            token
         );
-        if (queued.Kvs.Count == 0)
-        {
-            await CreateClusterAsync(random, token);
-            return;
-        }
-
-        KeyValue element = queued.Kvs[random.Next(queued.Kvs.Count)];
-        string task = element.Value.ToStringUtf8();
-        TxnRequest claim = new();
-        claim.Compare.Add(
-            new Compare
-            {
-                Key = element.Key,
-                Target = Compare.Types.CompareTarget.Mod,
-                Result = Compare.Types.CompareResult.Equal,
-                ModRevision = element.ModRevision,
-            }
-        );
-        DemoWrites writes = new(claim.Success);
-        writes.Delete(element.Key.ToStringUtf8());
-        writes.Put("tasks/" + task, DemoDocuments.Task(task, task[..^2], "IN_PROGRESS", site, 1));
-        if (await TransactAsync(claim, writes, token) is { Succeeded: true })
-        {
-            await CompleteTaskAsync(task, random, token);
-        }
-    }
-
-    private async Task CompleteTaskAsync(string task, Random random, CancellationToken token)
-    {
-        TxnRequest complete = new();
-        DemoWrites writes = new(complete.Success);
-        writes.Put("tasks/" + task, DemoDocuments.Task(task, task[..^2], "COMPLETE", site, 1));
-        writes.Put("nodes/" + task, DemoDocuments.Node(task, task[..^4], "ACTIVE", random));
-        await TransactAsync(complete, writes, token);
     }
 
     /// <summary>What a page of the original asked: a list and some documents, from the local replica.</summary>
     private async Task ReadAsync(Random random, CancellationToken token)
     {
-        string[] kinds = ["clusters/", "jobs/", "tasks/", "nodes/"];
+        string[] kinds = ["clusters/", "sessions/", "tasks/", "nodes/"];
         string kind = kinds[random.Next(kinds.Length)];
         RangeResponse list = await balancer.Clients.Kv.RangeAsync(
             new RangeRequest
@@ -180,7 +128,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
             cancellationToken: token
         );
         ledger.CountRead();
-        foreach (KeyValue pair in list.Kvs)
+        foreach (Etcd.Protos.KeyValue pair in list.Kvs)
         {
             await balancer.Clients.Kv.RangeAsync(
                 new RangeRequest { Key = pair.Key, Serializable = true },
@@ -191,23 +139,21 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
         }
     }
 
-    private async Task<TxnResponse?> TransactAsync(TxnRequest request, DemoWrites writes, CancellationToken token)
+    private async Task TransactAsync(Transaction transaction, CancellationToken token)
     {
         try
         {
             // Not cancelled with the demo's traffic: the last writes get their answers too.
             TxnResponse answer = await balancer.Clients.Kv.TxnAsync(
-                request,
+                ClientTranslation.Request(transaction),
                 deadline: Deadline(),
                 cancellationToken: CancellationToken.None
             );
             if (answer.Succeeded)
             {
-                ledger.Acknowledge(writes.At(answer.Header.Revision));
+                ledger.Acknowledge([.. Writes(transaction, answer.Header.Revision)]);
                 Interlocked.Increment(ref written);
             }
-
-            return answer;
         }
         catch (RpcException e)
             when (e.StatusCode
@@ -220,7 +166,6 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
         {
             ledger.CountUnknown();
             await balancer.CheckAsync(token);
-            return null;
         }
     }
 
@@ -228,29 +173,17 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    /// <summary>Fills a transaction and remembers what it would write, for the ledger.</summary>
-    private sealed class DemoWrites(IList<RequestOp> operations)
-    {
-        private readonly List<(string Key, ulong Hash, bool Deleted)> writes = [];
-
-        public void Put(string key, byte[] value)
-        {
-            operations.Add(
-                new RequestOp
-                {
-                    RequestPut = new PutRequest { Key = Bytes(key), Value = UnsafeByteOperations.UnsafeWrap(value) },
-                }
-            );
-            writes.Add((key, XxHash3.HashToUInt64(value), false));
-        }
-
-        public void Delete(string key)
-        {
-            operations.Add(new RequestOp { RequestDeleteRange = new DeleteRangeRequest { Key = Bytes(key) } });
-            writes.Add((key, 0, true));
-        }
-
-        public IReadOnlyList<AcknowledgedWrite> At(long revision) =>
-            [.. writes.Select(w => new AcknowledgedWrite(w.Key, revision, w.Hash, w.Deleted))];
-    }
+    /// <summary>The keys of the jobs count too: each id is new, so each nested transaction has put them.</summary>
+    private static IEnumerable<AcknowledgedWrite> Writes(Transaction transaction, long revision) =>
+        transaction.Success.SelectMany(operation =>
+            operation switch
+            {
+                PutOperation put =>
+                [
+                    new(Encoding.UTF8.GetString(put.Key.Span), revision, XxHash3.HashToUInt64(put.Value.Span)),
+                ],
+                NestedOperation nested => Writes(nested.Transaction, revision),
+                _ => [],
+            }
+        );
 }

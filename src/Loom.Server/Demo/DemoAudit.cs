@@ -143,11 +143,9 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
     }
 
     private static bool IsThere(AcknowledgedWrite write, RangeResponse found) =>
-        write.Deleted
-            ? found.Kvs.Count == 0
-            : found.Kvs.Count == 1
-                && found.Kvs[0].ModRevision == write.Revision
-                && XxHash3.HashToUInt64(found.Kvs[0].Value.Span) == write.ValueHash;
+        found.Kvs.Count == 1
+        && found.Kvs[0].ModRevision == write.Revision
+        && XxHash3.HashToUInt64(found.Kvs[0].Value.Span) == write.ValueHash;
 
     private async Task<TxnResponse?> ReadAsync(
         DemoNode node,

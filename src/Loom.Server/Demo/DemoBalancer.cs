@@ -1,6 +1,8 @@
 using Grpc.Core;
 using Loom.Raft;
+using Loom.Server.Etcd.Translation;
 using Loom.Server.Hosting.Protos;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
@@ -40,6 +42,35 @@ internal sealed class DemoBalancer
         {
             await CheckAsync(token);
             await Task.Delay(250, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>A transaction that only reads. It is tried for 30 s, on whichever node is ready.</summary>
+    public async ValueTask<TransactionResult> ReadAsync(Transaction transaction, CancellationToken token)
+    {
+        DateTime until = DateTime.UtcNow.AddSeconds(30);
+        while (true)
+        {
+            try
+            {
+                return ClientTranslation.Result(
+                    await Clients.Kv.TxnAsync(
+                        ClientTranslation.Request(transaction),
+                        deadline: DateTime.UtcNow.AddSeconds(5),
+                        cancellationToken: token
+                    )
+                );
+            }
+            catch (RpcException fault)
+            {
+                await Task.Delay(100, token);
+                if (DateTime.UtcNow > until)
+                {
+                    throw new DemoException($"no node answered a read for 30 s: {fault.Status.Detail}");
+                }
+
+                await CheckAsync(token);
+            }
         }
     }
 

@@ -4,12 +4,11 @@ using System.Text.Json.Nodes;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The documents of the demo: what the provisioning servers of the product's story stored. A cluster is made by a job
-/// of tasks that run on nodes; JSON of 200 B to 20 kB.
+/// The documents of the demo: what the provisioning servers of the product's story stored. A cluster is made by
+/// tasks that set up nodes; JSON of 200 B to 20 kB.
 /// </summary>
 internal static class DemoDocuments
 {
-    private static readonly string[] Stages = ["create", "confirm", "bootstrap", "install", "configure", "start"];
     private static readonly string[] Services =
     [
         "nginx",
@@ -22,15 +21,13 @@ internal static class DemoDocuments
         "hadoop-datanode",
     ];
 
-    public static byte[] Cluster(string id, string tenant, string owner, string status, string job, Random random) =>
+    public static byte[] Cluster(string id, string tenant, string owner, Random random) =>
         Serialize(
             new JsonObject
             {
                 ["id"] = id,
                 ["tenant"] = tenant,
                 ["owner"] = owner,
-                ["status"] = status,
-                ["latestJob"] = job,
                 ["provider"] = "rackspace",
                 ["services"] = Words(
                     Enumerable
@@ -43,25 +40,15 @@ internal static class DemoDocuments
             }
         );
 
-    public static byte[] Job(string id, string cluster, string status, int tasks) =>
+    public static byte[] Session(string user, Random random) =>
+        Serialize(new JsonObject { ["user"] = user, ["recent"] = Filler(random, 200 + random.Next(300)) });
+
+    public static byte[] Task(string id, string cluster, string status, string worker, int attempt) =>
         Serialize(
             new JsonObject
             {
                 ["id"] = id,
                 ["cluster"] = cluster,
-                ["type"] = "CLUSTER_CREATE",
-                ["status"] = status,
-                ["tasks"] = tasks,
-                ["stages"] = Words(Stages),
-            }
-        );
-
-    public static byte[] Task(string id, string job, string status, string worker, int attempt) =>
-        Serialize(
-            new JsonObject
-            {
-                ["id"] = id,
-                ["job"] = job,
                 ["action"] = "INSTALL",
                 ["status"] = status,
                 ["worker"] = worker,

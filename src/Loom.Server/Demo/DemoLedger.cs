@@ -5,9 +5,8 @@ namespace Loom.Server.Demo;
 /// <summary>One acknowledged write: the revision that the answer named, and what was written there.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Revision">Revision of the answer.</param>
-/// <param name="ValueHash">Hash of the value; 0 with <paramref name="Deleted"/>.</param>
-/// <param name="Deleted">The key was deleted at that revision.</param>
-internal readonly record struct AcknowledgedWrite(string Key, long Revision, ulong ValueHash, bool Deleted);
+/// <param name="ValueHash">Hash of the value.</param>
+internal readonly record struct AcknowledgedWrite(string Key, long Revision, ulong ValueHash);
 
 /// <summary>
 /// What the applications were promised, kept outside of every node: the audit holds the replicas to it. Safe from any

@@ -71,6 +71,7 @@ internal sealed class DemoNode(
             "--initial-cluster-token",
             "loom-demo",
             "--exit-with-stdin",
+            "--demo-worker",
         ];
         if (peerDelay is not null)
         {
@@ -106,6 +107,25 @@ internal sealed class DemoNode(
             {
                 running.Kill();
                 running.WaitForExit(5000);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Stops the process for a while, as a long pause of its machine would. A shell does it, so the process goes on even
+    /// if the demo is killed meanwhile.
+    /// </summary>
+    public void Freeze(int seconds)
+    {
+        lock (gate)
+        {
+            if (process is { HasExited: false, Id: int id })
+            {
+                string script = string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"exec >/dev/null 2>&1; kill -STOP {id}; sleep {seconds}; kill -CONT {id}"
+                );
+                Process.Start("/bin/sh", ["-c", script]).Dispose();
             }
         }
     }

@@ -39,7 +39,7 @@ internal static class DemoProgram
                 await KeepAsync(cluster, narration, stop.Token);
             }
 
-            return result.Audit.Passed && result.Acknowledged > 0 ? 0 : 1;
+            return result.Passed ? 0 : 1;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -90,11 +90,17 @@ internal static class DemoProgram
 
     private static void Print(DemoOptions options, DemoResult result, TextWriter narration)
     {
-        AuditResult audit = result.Audit;
+        (AuditResult audit, JobAuditResult jobs) = (result.Audit, result.Jobs);
         narration.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"audit {(audit.Passed ? "passed" : "FAILED")}: {result.Acknowledged} acknowledged, {audit.Lost} lost, longest pause {result.LongestPauseMilliseconds:0} ms, {result.Unknown} with unknown outcome, {result.LocalReads} local reads; {(audit.ReplicasEqual ? $"all six replicas equal at revision {audit.Revision} (hash {audit.Hash:x8})" : "replicas DIFFER")}"
+                $"jobs: {jobs.Finished} finished, {jobs.Unfinished} unfinished, {jobs.TakenOver} taken over, {jobs.RefusedWrites} writes of old workers refused, {jobs.WrongResults} steps missing or done twice"
+            )
+        );
+        narration.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"audit {(result.Passed ? "passed" : "FAILED")}: {result.Acknowledged} acknowledged, {audit.Lost} lost, longest pause {result.LongestPauseMilliseconds:0} ms, {result.Unknown} with unknown outcome, {result.LocalReads} local reads; {(audit.ReplicasEqual ? $"all six replicas equal at revision {audit.Revision} (hash {audit.Hash:x8})" : "replicas DIFFER")}"
             )
         );
         if (options.Json)
@@ -111,7 +117,12 @@ internal static class DemoProgram
                     ["killed_datacenter"] = result.Killed,
                     ["revision"] = audit.Revision,
                     ["hash"] = audit.Hash,
-                    ["audit_passed"] = audit.Passed,
+                    ["jobs_finished"] = jobs.Finished,
+                    ["jobs_unfinished"] = jobs.Unfinished,
+                    ["jobs_taken_over"] = jobs.TakenOver,
+                    ["refused_writes"] = jobs.RefusedWrites,
+                    ["wrong_results"] = jobs.WrongResults,
+                    ["audit_passed"] = result.Passed,
                     ["findings"] = new JsonArray([.. audit.Findings.Select(finding => JsonValue.Create(finding))]),
                 }.ToJsonString()
             );
@@ -134,6 +145,7 @@ internal static class DemoProgram
             $"""
             try:
               loom status --endpoints {endpoints}
+              loom jobs list --limit 5 --endpoints {first}
               loom put greeting hello --endpoints {first}
               loom get greeting --endpoints {cluster.Nodes[^1].Endpoint}
               etcdctl --endpoints {endpoints} endpoint status -w table

@@ -1,15 +1,18 @@
 using System.Diagnostics;
 using Loom.Server.Hosting.Protos;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The demo's timeline: all up, traffic in every datacenter; after a third of the time the leader's datacenter is
-/// killed; after two thirds it comes back; at the end traffic stops, every datacenter is revived, and the audit holds
-/// the replicas to what was acknowledged.
+/// The demo's timeline: all up, traffic in every datacenter; one node freezes with its worker; after a third of the time
+/// the leader's datacenter is killed; after two thirds it comes back. At the end traffic stops, every datacenter is
+/// revived, all jobs must end, and the audit holds the replicas to what was acknowledged.
 /// </summary>
 internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoView view)
 {
+    private const int FrozenSeconds = 5;
+
     private readonly DemoLedger ledger = new();
     private readonly List<DemoApplication> applications = [];
     private readonly List<DemoBalancer> balancers = [];
@@ -41,6 +44,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         string? killed = await ScriptAsync(token);
 
         await StopTrafficAsync(traffic, working);
+        phase = "finishing jobs";
+        JobAuditResult jobs = await new DemoJobAudit(balancers[0].ReadAsync).RunAsync(token);
         AuditResult audit = await AuditAsync(token);
         await picture.CancelAsync();
         await showing;
@@ -50,7 +55,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             ledger.LocalReads,
             ledger.LongestPauseMilliseconds,
             killed,
-            audit
+            audit,
+            jobs
         );
     }
 
@@ -75,12 +81,14 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     {
         TimeSpan total = TimeSpan.FromSeconds(options.Seconds);
         phase = "traffic in three datacenters";
+        await UntilAsync(total * 0.12, token);
+        await FreezeAWorkerAsync(total * 0.3, token);
         await UntilAsync(total * 0.33, token);
         string? killed = null;
         if (!quit)
         {
             killed = await cluster.LeaderDatacenterAsync(token);
-            view.Event($"killing {killed}, which holds the leader: kill -9, both processes");
+            view.Event($"killing {killed}, which holds the leader: kill -9, both processes with their workers");
             phase = $"{killed} is dead";
             cluster.KillDatacenter(killed);
             Task<string> elected = cluster.LeaderDatacenterAsync(token);
@@ -94,6 +102,32 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 
         await UntilAsync(total, token);
         return killed;
+    }
+
+    /// <summary>A standby that runs a job, outside of the datacenter that will be killed. Windows has no such signal.</summary>
+    private async Task FreezeAWorkerAsync(TimeSpan latest, CancellationToken token)
+    {
+        JobQueue queue = new(balancers[0].ReadAsync, DemoWorker.Queue);
+        while (clock.Elapsed < latest && !quit && !OperatingSystem.IsWindows())
+        {
+            string doomed = await cluster.LeaderDatacenterAsync(token);
+            JobInfo[] running = await queue.ListAsync(JobState.Running, token).ToArrayAsync(token);
+            DemoNode? busiest = cluster
+                .Nodes.Where(node => node.IsStandby && node.Datacenter != doomed)
+                .MaxBy(node => running.Count(job => Runs(node, job)));
+            if (busiest is not null && running.Any(job => Runs(busiest, job)))
+            {
+                view.Event(
+                    $"freezing {busiest.Name} for {FrozenSeconds} s: its worker will wake up with jobs that others took over"
+                );
+                busiest.Freeze(FrozenSeconds);
+                return;
+            }
+
+            await Task.Delay(100, token);
+        }
+
+        static bool Runs(DemoNode node, JobInfo job) => job.Worker == $"{node.Name}@{node.Datacenter}";
     }
 
     private async Task UntilAsync(TimeSpan moment, CancellationToken token)
@@ -213,11 +247,16 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 /// <param name="LongestPauseMilliseconds">Longest time without an acknowledged write, over all applications.</param>
 /// <param name="Killed">The datacenter that the script killed; null: it was quit before.</param>
 /// <param name="Audit">What the audit found.</param>
+/// <param name="Jobs">What became of the jobs.</param>
 internal sealed record DemoResult(
     long Acknowledged,
     long Unknown,
     long LocalReads,
     double LongestPauseMilliseconds,
     string? Killed,
-    AuditResult Audit
-);
+    AuditResult Audit,
+    JobAuditResult Jobs
+)
+{
+    public bool Passed => Audit.Passed && Jobs.Passed && Acknowledged > 0;
+}

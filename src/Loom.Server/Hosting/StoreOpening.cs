@@ -13,6 +13,12 @@ internal static class StoreOpening
     )
     {
         settings.Store.LoggerFactory = loggers;
-        return await LoomStore.OpenAsync(settings.Store, cancellationToken).ConfigureAwait(false);
+        LoomStore store = await LoomStore.OpenAsync(settings.Store, cancellationToken).ConfigureAwait(false);
+        if (settings.RunsDemoWorker)
+        {
+            _ = Demo.DemoWorker.RunAsync(store, loggers);
+        }
+
+        return store;
     }
 }

@@ -27,7 +27,7 @@ internal static class Retries
         }
     }
 
-    private static bool IsPassing(LoomException exception) =>
+    public static bool IsPassing(LoomException exception) =>
         exception.Outcome == WriteOutcome.Unknown
         || exception.Code
             is LoomErrorCode.LeaderChanged

@@ -1,0 +1,88 @@
+using Loom.Store;
+
+namespace Loom.Server.Demo;
+
+/// <summary>What became of the demo's jobs.</summary>
+/// <param name="Finished">Jobs that are done.</param>
+/// <param name="Unfinished">Tasks whose job is not done, or is gone.</param>
+/// <param name="TakenOver">Jobs that a worker took over from one that had died or frozen.</param>
+/// <param name="RefusedWrites">Writes that the store refused because their worker had lost the job.</param>
+/// <param name="WrongResults">Steps and results that were written twice, or never.</param>
+internal sealed record JobAuditResult(
+    long Finished,
+    long Unfinished,
+    long TakenOver,
+    long RefusedWrites,
+    long WrongResults
+)
+{
+    public bool Passed => Finished > 0 && Unfinished == 0 && WrongResults == 0;
+}
+
+/// <summary>Waits until the workers have nothing left to do. Then each task must be done, with each write made once.</summary>
+internal sealed class DemoJobAudit(TransactionRunner run)
+{
+    private const int PageSize = 2_000;
+
+    // Counted from the last job that ended.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly JobQueue queue = new(run, DemoWorker.Queue);
+
+    public async Task<JobAuditResult> RunAsync(CancellationToken token)
+    {
+        JobInfo[] jobs = await DrainAsync(token);
+        long finished = jobs.Count(job => job.State == JobState.Done);
+        List<long> nodes = await VersionsAsync("nodes/", token);
+        List<long> steps = await VersionsAsync("steps/", token);
+        long tasks = (await VersionsAsync("tasks/", token)).Count;
+        long missing = Math.Max(0, finished - nodes.Count) + Math.Max(0, finished * DemoWorker.Steps - steps.Count);
+        return new JobAuditResult(
+            finished,
+            Math.Max(tasks, jobs.Length) - finished,
+            jobs.Count(job => job.Takeovers > 0),
+            (await VersionsAsync("refused/", token)).Count,
+            missing + nodes.Concat(steps).Count(version => version != 1)
+        );
+    }
+
+    private async Task<JobInfo[]> DrainAsync(CancellationToken token)
+    {
+        int fewest = int.MaxValue;
+        long until = 0;
+        while (true)
+        {
+            JobInfo[] jobs = await queue.ListAsync(null, token).ToArrayAsync(token);
+            int open = jobs.Count(job => job.State is JobState.Waiting or JobState.Running);
+            if (open < fewest)
+            {
+                (fewest, until) = (open, Environment.TickCount64 + (long)Patience.TotalMilliseconds);
+            }
+
+            if (open == 0 || Environment.TickCount64 > until)
+            {
+                return jobs;
+            }
+
+            await Task.Delay(250, token);
+        }
+    }
+
+    private async Task<List<long>> VersionsAsync(string prefix, CancellationToken token)
+    {
+        List<long> versions = [];
+        KeyRange rest = KeyRange.Prefix(prefix);
+        while (true)
+        {
+            RangeOperation read = new(new RangeQuery(rest) { KeysOnly = true, Limit = PageSize });
+            RangeResult page = ((RangeOperationResult)(await run(new([], [read], []), token)).Results[0]).Result;
+            versions.AddRange(page.Pairs.Select(pair => pair.Version));
+            if (!page.More)
+            {
+                return versions;
+            }
+
+            rest = rest with { Start = (byte[])[.. page.Pairs[^1].Key.Span, 0] };
+        }
+    }
+}

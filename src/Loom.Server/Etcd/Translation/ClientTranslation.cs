@@ -1,0 +1,123 @@
+using Google.Protobuf;
+using Loom.Store;
+using Wire = Loom.Server.Etcd.Protos;
+
+namespace Loom.Server.Etcd.Translation;
+
+/// <summary>
+/// The client's direction: the library's transaction into etcd's request, and etcd's response back. With it the command
+/// line and the demo use the library's <see cref="JobQueue"/> through a node.
+/// </summary>
+internal static class ClientTranslation
+{
+    public static Wire.TxnRequest Request(Transaction transaction) =>
+        new()
+        {
+            Compare = { transaction.Compares.Select(Condition) },
+            Success = { transaction.Success.Select(Request) },
+            Failure = { transaction.Failure.Select(Request) },
+        };
+
+    public static TransactionResult Result(Wire.TxnResponse response) =>
+        Result(response, new Revision(response.Header.Revision));
+
+    private static TransactionResult Result(Wire.TxnResponse response, Revision revision) =>
+        new(revision, response.Succeeded, [.. response.Responses.Select(answer => Result(answer, revision))]);
+
+    private static Wire.Compare Condition(Compare compare)
+    {
+        Wire.Compare wire = new()
+        {
+            Key = Bytes(compare.Range.Start),
+            RangeEnd = Bytes(compare.Range.End),
+            Target = (Wire.Compare.Types.CompareTarget)compare.Target,
+            Result = (Wire.Compare.Types.CompareResult)compare.Result,
+        };
+        switch (compare.Target)
+        {
+            case CompareTarget.Version:
+                wire.Version = compare.Number;
+                break;
+            case CompareTarget.Create:
+                wire.CreateRevision = compare.Number;
+                break;
+            case CompareTarget.Mod:
+                wire.ModRevision = compare.Number;
+                break;
+            case CompareTarget.Lease:
+                wire.Lease = compare.Number;
+                break;
+            default:
+                wire.Value = Bytes(compare.Value);
+                break;
+        }
+
+        return wire;
+    }
+
+    private static Wire.RequestOp Request(Operation operation) =>
+        operation switch
+        {
+            PutOperation put => new()
+            {
+                RequestPut = new()
+                {
+                    Key = Bytes(put.Key),
+                    Value = Bytes(put.Value),
+                    Lease = put.Lease,
+                    PrevKv = put.PreviousPair,
+                    IgnoreValue = put.IgnoreValue,
+                    IgnoreLease = put.IgnoreLease,
+                },
+            },
+            DeleteOperation delete => new()
+            {
+                RequestDeleteRange = new()
+                {
+                    Key = Bytes(delete.Range.Start),
+                    RangeEnd = Bytes(delete.Range.End),
+                    PrevKv = delete.PreviousPairs,
+                },
+            },
+            RangeOperation range => new() { RequestRange = Request(range.Query) },
+            NestedOperation nested => new() { RequestTxn = Request(nested.Transaction) },
+            _ => throw new ArgumentOutOfRangeException(nameof(operation)),
+        };
+
+    private static Wire.RangeRequest Request(RangeQuery query) =>
+        new()
+        {
+            Key = Bytes(query.Range.Start),
+            RangeEnd = Bytes(query.Range.End),
+            Limit = query.Limit,
+            Revision = query.Revision,
+            SortOrder = (Wire.RangeRequest.Types.SortOrder)query.SortOrder,
+            SortTarget = (Wire.RangeRequest.Types.SortTarget)query.SortTarget,
+            KeysOnly = query.KeysOnly,
+            CountOnly = query.CountOnly,
+            MinModRevision = query.MinModRevision,
+            MaxModRevision = query.MaxModRevision,
+            MinCreateRevision = query.MinCreateRevision,
+            MaxCreateRevision = query.MaxCreateRevision,
+        };
+
+    private static OperationResult Result(Wire.ResponseOp answer, Revision revision) =>
+        answer switch
+        {
+            { ResponseRange: { } range } => new RangeOperationResult(
+                new RangeResult(revision, [.. range.Kvs.Select(Pair)], range.More, range.Count)
+            ),
+            { ResponsePut: { } put } => new PutResult(revision, put.PrevKv is null ? null : Pair(put.PrevKv)),
+            { ResponseDeleteRange: { } delete } => new DeleteResult(
+                revision,
+                delete.Deleted,
+                [.. delete.PrevKvs.Select(Pair)]
+            ),
+            _ => new NestedResult(Result(answer.ResponseTxn, revision)),
+        };
+
+    private static KeyValue Pair(Wire.KeyValue pair) =>
+        new(pair.Key.Memory, pair.Value.Memory, pair.CreateRevision, pair.ModRevision, pair.Version, pair.Lease);
+
+    private static ByteString Bytes(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
+}

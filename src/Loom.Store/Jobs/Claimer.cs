@@ -1,0 +1,124 @@
+using Loom.Store.Locks;
+using static Loom.Store.Conditions;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>Turns a job that the view proposes into a claim (J1). Null: another worker was first, or the job changed.</summary>
+internal sealed class Claimer(WorkerParts worker)
+{
+    private readonly ILoomStore store = worker.Store;
+    private readonly JobKeys keys = worker.Keys;
+    private Self? self;
+
+    public async ValueTask<JobClaim?> TryAsync(OpenJob job, CancellationToken token)
+    {
+        if (!job.Record.HasAttemptsLeft)
+        {
+            await PutAsideAsync(job, token).ConfigureAwait(false);
+            return null;
+        }
+
+        RenewedLease lease = await worker.Leases.ForClaimAsync(token).ConfigureAwait(false);
+        try
+        {
+            return await ClaimAsync(job, lease).ConfigureAwait(false);
+        }
+        catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound)
+        {
+            await lease.LoseAsync("its lease has ended").ConfigureAwait(false);
+            worker.View.Offer(job);
+            return null;
+        }
+        catch (LoomException fault) when (fault.Outcome == Raft.WriteOutcome.Unknown)
+        {
+            // J3: the claim may stand, and no handler would ever end it.
+            await lease.LoseAsync("a claim got no answer").ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>The caller's token has no part in this: a claim without a caller would stand for ever (J3).</summary>
+    private async ValueTask<JobClaim?> ClaimAsync(OpenJob job, RenewedLease lease)
+    {
+        (string name, long epoch) = self ??= Self.Of(store.Status, worker.Options);
+        JobRecord begun = job.Record.Begun(name);
+        byte[] claimKey = keys.Claim[job.Id];
+
+        // Tells this try's claim from every other, also from an earlier one of the same worker.
+        byte[] mark = System.Text.Encoding.UTF8.GetBytes($"{name} {Random.Shared.NextInt64():x}");
+        Operation[] reads = [keys.Payload.Get(job.Id), keys.Progress.Get(job.Id)];
+        Transaction claim = new(
+            Free(job),
+            [
+                .. reads,
+                new PutOperation(claimKey, mark) { Lease = lease.Id },
+                new PutOperation(keys.Open[job.Id], begun.ToBytes()),
+            ],
+            []
+        );
+        (TransactionResult result, bool inDoubt) = await Persistence
+            .RunAsync(() => store.TransactAsync(claim), lease, CancellationToken.None)
+            .ConfigureAwait(false);
+        long revision = result.Revision.Number;
+        if (result.Succeeded ? result.Deduplicated : inDoubt)
+        {
+            result = await FindOwnAsync(new([Value(claimKey) == mark], [.. reads, keys.Claim.Get(job.Id)], []), lease)
+                .ConfigureAwait(false);
+            revision = result.Succeeded ? JobReads.PairOf(result.Results[2])!.CreateRevision : 0;
+        }
+
+        return result.Succeeded
+            ? new JobClaim(
+                new HeldJob(worker, job.Id, begun, lease, new FencingToken(epoch, new Revision(revision), claimKey)),
+                JobReads.PairOf(result.Results[0])?.Value ?? default,
+                JobReads.PairOf(result.Results[1])?.Value ?? default
+            )
+            : null;
+    }
+
+    private async ValueTask<TransactionResult> FindOwnAsync(Transaction read, RenewedLease lease)
+    {
+        try
+        {
+            return (
+                await Persistence
+                    .RunAsync(() => store.TransactAsync(read), lease, CancellationToken.None)
+                    .ConfigureAwait(false)
+            ).Answer;
+        }
+        catch (LoomException fault)
+        {
+            throw Persistence.Unknown(fault);
+        }
+    }
+
+    /// <summary>The worker of the last attempt died. The job may be what killed it, so it is not begun again.</summary>
+    private async ValueTask PutAsideAsync(OpenJob job, CancellationToken token)
+    {
+        JobRecord record =
+            job.Record.State == JobState.Running
+                ? job.Record.Failed($"The worker {job.Record.Worker} stopped answering during the last attempt.")
+                : job.Record;
+        Operation[] writes = JobWrites.PutAside(keys, job.Id, record.Ended(JobState.Dead, store.Time.GetUtcNow()));
+        if ((await store.TransactAsync(new(Free(job), writes, []), null, token).ConfigureAwait(false)).Succeeded)
+        {
+            worker.Log.JobIsDead(job.Id, keys.Queue, record.Attempts, record.Error);
+        }
+    }
+
+    private Compare[] Free(OpenJob job) =>
+        [ModRevision(keys.Open[job.Id]) == job.ModRevision, Missing(keys.Claim[job.Id])];
+
+    /// <summary>Read at the first claim: a member without a state knows neither.</summary>
+    private sealed record Self(string Name, long Epoch)
+    {
+        public static Self Of(LoomStatus status, JobWorkerOptions options)
+        {
+            Raft.Member? member = status.Configuration.Find(status.Raft.MemberId);
+            return new Self(
+                options.Name ?? (member is null ? Environment.MachineName : $"{member.Name}@{member.Datacenter}"),
+                status.Epoch
+            );
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using Loom.Store.Jobs;
+
+namespace Loom.Store;
+
+/// <summary>
+/// A job that this worker holds. The claim lasts as long as the worker renews its lease, however long the job runs.
+/// Disposing of a claim that has not ended gives the job back, and the attempt does not count.
+/// </summary>
+/// <remarks>
+/// Every write here carries the claim's fence, which the store checks. After the claim has ended, each one throws
+/// <see cref="FenceLostException"/> and is not applied. So a job is completed once, although it may be begun several
+/// times. Effects outside of the store can happen twice: give them the job's id or <see cref="Token"/>.
+/// </remarks>
+public sealed partial class JobClaim : IAsyncDisposable
+{
+    private static readonly Transaction Nothing = new([], [], []);
+
+    internal JobClaim(HeldJob held, ReadOnlyMemory<byte> payload, ReadOnlyMemory<byte> progress)
+    {
+        Held = held;
+        Payload = payload;
+        Progress = progress;
+    }
+
+    /// <summary>The job's id.</summary>
+    public string Id => Held.Id;
+
+    /// <summary>The job as it was claimed. <see cref="JobInfo.Attempts"/> includes this attempt.</summary>
+    public JobInfo Info => Held.Record.ToInfo(Held.Keys.Queue, Id, JobState.Running);
+
+    /// <summary>What was enqueued.</summary>
+    public ReadOnlyMemory<byte> Payload { get; }
+
+    /// <summary>What this attempt or an earlier one reported last. Empty: begin at the start.</summary>
+    public ReadOnlyMemory<byte> Progress { get; private set; }
+
+    /// <summary>Cancelled when the job was cancelled or taken over, or the worker cannot renew its lease.</summary>
+    public CancellationToken Lost => Held.Lost;
+
+    /// <summary>The fence. A later attempt has a greater one.</summary>
+    public FencingToken Token => Held.Fenced.Token;
+
+    /// <summary>Writes other keys under the fence.</summary>
+    public FencedStore Fenced => Held.Fenced;
+
+    internal HeldJob Held { get; }
+
+    /// <summary>Saves progress. The next attempt finds it in <see cref="Progress"/>. The claim does not need this to last.</summary>
+    /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
+    public async ValueTask HeartbeatAsync(
+        ReadOnlyMemory<byte> progress,
+        CancellationToken cancellationToken = default
+    ) => await SaveAsync(progress, Nothing, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Saves progress together with the writes of that step, so that a takeover neither repeats nor skips them.</summary>
+    /// <param name="progress">For the next attempt. It is saved only if the transaction's conditions hold.</param>
+    /// <param name="build">The step's conditions and writes.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
+    public ValueTask<TransactionResult> HeartbeatAsync(
+        ReadOnlyMemory<byte> progress,
+        Action<TransactionBuilder> build,
+        CancellationToken cancellationToken = default
+    ) => SaveAsync(progress, Built(build), cancellationToken);
+
+    /// <summary>Completes the job. A try without an answer is repeated while the worker's lease lives.</summary>
+    /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
+    public async ValueTask CompleteAsync(CancellationToken cancellationToken = default) =>
+        await Held.CompleteAsync(Nothing, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Completes the job and writes its results in one transaction, which is applied at most once.</summary>
+    /// <param name="build">Conditions and writes. The job takes one condition and five operations of the limit.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <returns>If the conditions did not hold, it has not succeeded, and the worker still holds the job.</returns>
+    /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
+    public ValueTask<TransactionResult> CompleteAsync(
+        Action<TransactionBuilder> build,
+        CancellationToken cancellationToken = default
+    ) => Held.CompleteAsync(Built(build), cancellationToken);
+
+    /// <summary>Ends this attempt as failed. The job waits for its next attempt, or is put aside if it has none left.</summary>
+    /// <param name="error">Why; its first 2,000 characters are kept.</param>
+    /// <param name="retry">False: put the job aside now.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
+    public ValueTask FailAsync(string error, bool retry = true, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(error);
+        return Held.FailAsync(error, retry, cancellationToken);
+    }
+
+    /// <summary>Gives the job back unless it has ended. Never throws; without a quorum it waits for the lease's end.</summary>
+    public ValueTask DisposeAsync() => Held.DisposeAsync();
+
+    private static Transaction Built(Action<TransactionBuilder> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        TransactionBuilder builder = new();
+        build(builder);
+        return builder.Build();
+    }
+
+    private async ValueTask<TransactionResult> SaveAsync(
+        ReadOnlyMemory<byte> progress,
+        Transaction own,
+        CancellationToken token
+    )
+    {
+        byte[] kept = progress.ToArray();
+        Transaction whole = own with { Success = [.. own.Success, new PutOperation(Held.Keys.Progress[Id], kept)] };
+        TransactionResult result = await Fenced.TransactAsync(whole, token).ConfigureAwait(false);
+        if (!result.Succeeded)
+        {
+            return result;
+        }
+
+        Progress = kept;
+        return result with { Results = [.. result.Results.Take(own.Success.Count)] };
+    }
+}

@@ -1,0 +1,178 @@
+using Loom.Store.Jobs;
+
+namespace Loom.Store;
+
+/// <summary>
+/// A queue of jobs as a producer or an operator sees it: enqueue, schedule, look, retry, cancel. It needs only
+/// transactions, so it also works through a client. <see cref="LoomJobs"/> adds the workers. Safe from any thread.
+/// </summary>
+/// <remarks>
+/// Durability: a change that returned is flushed on a majority of voters. Reads are linearizable.
+/// Errors: <see cref="LoomException"/>, or what the <see cref="TransactionRunner"/> throws.
+/// </remarks>
+public partial class JobQueue
+{
+    // A change is tried again only when a worker began or ended the job between its read and its write.
+    private const int MaxTries = 100;
+
+    private readonly TransactionRunner run;
+    private readonly TimeProvider time;
+
+    /// <summary>A queue that is reached through transactions. It writes nothing yet.</summary>
+    /// <param name="run">Runs the transactions.</param>
+    /// <param name="queue">The queue's name: 1 to 200 characters, without '/'.</param>
+    /// <param name="time">The wall clock for delays and schedules. Default: the system's.</param>
+    public JobQueue(TransactionRunner run, string queue, TimeProvider? time = null)
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        this.run = run;
+        this.time = time ?? TimeProvider.System;
+        Keys = new JobKeys(queue);
+        Reads = new JobReads(run, Keys);
+    }
+
+    /// <summary>The queue's name. Its keys begin with <c>loom/jobs/NAME/</c>.</summary>
+    public string Name => Keys.Queue;
+
+    internal JobKeys Keys { get; }
+
+    internal JobReads Reads { get; }
+
+    /// <summary>The names of all queues that hold a job or a schedule.</summary>
+    public static ValueTask<IReadOnlyList<string>> NamesAsync(
+        TransactionRunner run,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(run);
+        return JobReads.QueuesAsync(run, cancellationToken);
+    }
+
+    /// <summary>
+    /// Adds a job to a transaction, so that the job and the transaction's data appear together or not at all.
+    /// </summary>
+    /// <param name="transaction">The job takes one operation of the branch that is being built, and nests two.</param>
+    /// <param name="payload">What the worker gets. It counts towards the size limit of the request.</param>
+    /// <param name="options">Key, delay, priority and attempts.</param>
+    /// <returns>The job's id.</returns>
+    public string Enqueue(TransactionBuilder transaction, ReadOnlyMemory<byte> payload, JobOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        options ??= JobOptions.Default;
+        options.Check();
+        DateTimeOffset now = time.GetUtcNow();
+        string id = options.Key ?? Guid.CreateVersion7().ToString("N");
+        JobKeys.CheckId(id, nameof(options));
+        JobRecord record = new()
+        {
+            Priority = options.Priority,
+            MaxAttempts = options.MaxAttempts,
+            CreatedAt = now,
+
+            // A job without a delay is due on every clock, however far the clocks are apart.
+            DueAt = options.Delay > TimeSpan.Zero ? now + options.Delay : null,
+        };
+        transaction.Add(JobWrites.Enqueue(Keys, id, record, payload));
+        return id;
+    }
+
+    /// <summary>Enqueues a job by itself, and returns its id. If its key is known already, nothing changes.</summary>
+    public async ValueTask<string> EnqueueAsync(
+        ReadOnlyMemory<byte> payload,
+        JobOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        TransactionBuilder transaction = new();
+        string id = Enqueue(transaction, payload, options);
+        await run(transaction.Build(), cancellationToken).ConfigureAwait(false);
+        return id;
+    }
+
+    /// <summary>A job with its payload and progress. Null: the queue does not know it, or not any more.</summary>
+    public async ValueTask<JobDetails?> GetAsync(string id, CancellationToken cancellationToken = default)
+    {
+        JobKeys.CheckId(id, nameof(id));
+        (StoredJob? job, KeyValue?[] data) = await Reads
+            .JobAsync(id, [Keys.Payload.Get(id), Keys.Progress.Get(id)], cancellationToken)
+            .ConfigureAwait(false);
+        return job is null
+            ? null
+            : new JobDetails(
+                job.Record.ToInfo(Name, id, job.State),
+                data[0]?.Value ?? default,
+                data[1]?.Value ?? default
+            );
+    }
+
+    /// <summary>
+    /// The jobs at one revision, read in pages: first those that wait or run, then those that ended, each by id.
+    /// </summary>
+    /// <param name="state">Only jobs in this state. Default: all.</param>
+    /// <param name="cancellationToken">Stops the reading.</param>
+    /// <exception cref="LoomException">Compacted: the revision was compacted between two pages. List again.</exception>
+    public IAsyncEnumerable<JobInfo> ListAsync(JobState? state = null, CancellationToken cancellationToken = default) =>
+        Reads.JobsAsync(state, cancellationToken);
+
+    /// <summary>
+    /// Makes a job due now. A dead or cancelled job gets all its attempts again, and goes on from its last progress.
+    /// </summary>
+    /// <returns>False, and nothing changed: the job is unknown, running or done.</returns>
+    public ValueTask<bool> RetryAsync(string id, CancellationToken cancellationToken = default) =>
+        ChangeAsync(
+            id,
+            job =>
+                job.State switch
+                {
+                    JobState.Waiting => JobWrites.Wait(Keys, id, job.Record with { DueAt = null }),
+                    JobState.Dead or JobState.Cancelled => JobWrites.Revive(Keys, id, job.Record.Revived()),
+                    _ => null,
+                },
+            cancellationToken
+        );
+
+    /// <summary>
+    /// Cancels a job that waits or runs. Its worker's token is cancelled, and the store refuses that worker's writes.
+    /// </summary>
+    /// <returns>False, and nothing changed: the job is unknown or has ended.</returns>
+    public ValueTask<bool> CancelAsync(string id, CancellationToken cancellationToken = default) =>
+        ChangeAsync(
+            id,
+            job =>
+                job.IsOpen
+                    ? JobWrites.PutAside(Keys, id, job.Record.Ended(JobState.Cancelled, time.GetUtcNow()))
+                    : null,
+            cancellationToken
+        );
+
+    /// <summary>Forgets a job that has ended. Its key can be enqueued again.</summary>
+    /// <returns>False, and nothing changed: the job is unknown, waits or runs.</returns>
+    public ValueTask<bool> RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+        ChangeAsync(id, job => job.IsOpen ? null : JobWrites.Remove(Keys, id), cancellationToken);
+
+    private static LoomException KeepsChanging(string what) =>
+        new(
+            LoomErrorCode.Overloaded,
+            $"LOOM1008: {what} changed {MaxTries} times between a read and the write. Outcome of this write: not applied. Try again."
+        );
+
+    private async ValueTask<bool> ChangeAsync(string id, Func<StoredJob, Operation[]?> change, CancellationToken token)
+    {
+        JobKeys.CheckId(id, nameof(id));
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            (StoredJob? job, _) = await Reads.JobAsync(id, [], token).ConfigureAwait(false);
+            if (job is null || change(job) is not { } writes)
+            {
+                return false;
+            }
+
+            if ((await run(new Transaction([job.Unchanged], writes, []), token).ConfigureAwait(false)).Succeeded)
+            {
+                return true;
+            }
+        }
+
+        throw KeepsChanging($"The job {id}");
+    }
+}

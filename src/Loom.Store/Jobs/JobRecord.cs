@@ -1,0 +1,107 @@
+using System.Text.Json;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>
+/// A job's state as the store keeps it: JSON, so that <c>etcdctl get</c> shows it. The methods are all the ways in which
+/// it changes.
+/// </summary>
+internal sealed record JobRecord
+{
+    public static readonly TimeSpan LongestWait = TimeSpan.FromDays(36_500);
+    private const int LongestError = 2_000;
+
+    /// <summary>Running without a claim key means that the worker's lease has ended.</summary>
+    public JobState State { get; init; }
+
+    public int Priority { get; init; }
+
+    public int Attempts { get; init; }
+
+    public int MaxAttempts { get; init; }
+
+    public int Takeovers { get; init; }
+
+    public DateTimeOffset CreatedAt { get; init; }
+
+    public DateTimeOffset? DueAt { get; init; }
+
+    public DateTimeOffset? EndedAt { get; init; }
+
+    public string? Worker { get; init; }
+
+    public string? Error { get; init; }
+
+    /// <summary>The claim that completed the job. By it a worker that got no answer recognises its own write.</summary>
+    public long Claim { get; init; }
+
+    public bool HasAttemptsLeft => Attempts < MaxAttempts;
+
+    /// <summary>Bytes that no queue wrote read as a job without attempts, which a worker puts aside.</summary>
+    public static JobRecord Read(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            if (JsonSerializer.Deserialize(bytes.Span, JobJson.Default.JobRecord) is { } record)
+            {
+                return record;
+            }
+        }
+        catch (JsonException) { }
+
+        return new JobRecord { Error = "The job's record cannot be read: another program wrote its key." };
+    }
+
+    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, JobJson.Default.JobRecord);
+
+    public JobRecord Begun(string worker) =>
+        this with
+        {
+            State = JobState.Running,
+            Attempts = Attempts + 1,
+            Takeovers = Takeovers + (State == JobState.Running ? 1 : 0),
+            DueAt = null,
+            Worker = worker,
+        };
+
+    public JobRecord GivenBack() => this with { State = JobState.Waiting, Attempts = Attempts - 1 };
+
+    public JobRecord WaitingUntil(DateTimeOffset? due) => this with { State = JobState.Waiting, DueAt = due };
+
+    public JobRecord Failed(string error) =>
+        this with
+        {
+            Error = error.Length <= LongestError ? error : error[..LongestError],
+        };
+
+    public JobRecord Ended(JobState state, DateTimeOffset now) =>
+        this with
+        {
+            State = state,
+            DueAt = null,
+            EndedAt = now,
+        };
+
+    public JobRecord Revived() =>
+        this with
+        {
+            State = JobState.Waiting,
+            Attempts = 0,
+            MaxAttempts = Math.Max(1, MaxAttempts),
+            EndedAt = null,
+        };
+
+    public JobInfo ToInfo(string queue, string id, JobState state) =>
+        new(queue, id, state)
+        {
+            Priority = Priority,
+            Attempts = Attempts,
+            MaxAttempts = MaxAttempts,
+            Takeovers = Takeovers,
+            CreatedAt = CreatedAt,
+            DueAt = DueAt,
+            EndedAt = EndedAt,
+            Worker = Worker,
+            Error = Error,
+        };
+}

@@ -1,0 +1,140 @@
+namespace Loom.Store.Jobs;
+
+/// <summary>Runs a handler for each job that a worker claims, and ends the job as the handler ended.</summary>
+internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationToken, Task> handler)
+{
+    private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
+    private const long ComplaintMilliseconds = 10_000;
+
+    private readonly WorkerParts parts = worker.Parts;
+    private long nextComplaint;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        await Task.WhenAll(
+                Enumerable
+                    .Range(0, parts.Options.Concurrency)
+                    .Select(_ => Task.Run(() => ClaimAndRunAsync(ending), CancellationToken.None))
+            )
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>A store that is full or damaged takes claims again when its operator has acted.</summary>
+    private static bool CanBeMended(LoomException fault) =>
+        fault.Code
+            is LoomErrorCode.NoSpace
+                or LoomErrorCode.CorruptAlarm
+                or LoomErrorCode.TooManyLeases
+                or LoomErrorCode.AuthRevisionOld;
+
+    private async Task ClaimAndRunAsync(CancellationTokenSource ending)
+    {
+        try
+        {
+            while (true)
+            {
+                JobClaim job = await ClaimAsync(ending.Token).ConfigureAwait(false);
+                await using (job.ConfigureAwait(false))
+                {
+                    ending.Token.ThrowIfCancellationRequested();
+                    await AttemptAsync(job, ending.Token).ConfigureAwait(false);
+                }
+            }
+        }
+        catch (OperationCanceledException) when (ending.IsCancellationRequested) { }
+        catch
+        {
+            await ending.CancelAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task<JobClaim> ClaimAsync(CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                return await worker.ClaimAsync(stop).ConfigureAwait(false);
+            }
+            catch (LoomException fault) when (CanBeMended(fault))
+            {
+                long now = Environment.TickCount64;
+                long due = Volatile.Read(ref nextComplaint);
+                if (
+                    now >= due
+                    && Interlocked.CompareExchange(ref nextComplaint, now + ComplaintMilliseconds, due) == due
+                )
+                {
+                    parts.Log.ClaimRefused(parts.Keys.Queue, fault.Message);
+                }
+
+                await Task.Delay(AfterRefusal, stop).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task AttemptAsync(JobClaim job, CancellationToken stop)
+    {
+        Exception? fault = await HandleAsync(job, stop).ConfigureAwait(false);
+        try
+        {
+            await EndAsync(job, fault, stop).ConfigureAwait(false);
+        }
+        catch (FenceLostException)
+        {
+            parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
+        }
+        catch (LoomException refusal)
+        {
+            parts.Log.EndNotSaved(job.Id, parts.Keys.Queue, refusal.Message);
+
+            // Given back, the job is due at once. Without a pause it would run again and again.
+            await Task.Delay(AfterRefusal, stop).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>What the handler threw, or null.</summary>
+    private async Task<Exception?> HandleAsync(JobClaim job, CancellationToken stop)
+    {
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop, job.Lost);
+        try
+        {
+            await handler(job, ending.Token).ConfigureAwait(false);
+            return null;
+        }
+#pragma warning disable CA1031 // Whatever a handler throws fails its job, not the worker.
+        catch (Exception fault)
+#pragma warning restore CA1031
+        {
+            return fault;
+        }
+    }
+
+    private async Task EndAsync(JobClaim job, Exception? fault, CancellationToken stop)
+    {
+        if (job.Held.HasEnded)
+        {
+            if (fault is not (null or OperationCanceledException))
+            {
+                parts.Log.FailedAfterEnd(fault, job.Id, parts.Keys.Queue);
+            }
+        }
+        else if (fault is null && !job.Held.TriedToEnd)
+        {
+            await job.CompleteAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        else if (job.Lost.IsCancellationRequested && fault is OperationCanceledException or FenceLostException)
+        {
+            parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
+        }
+        else if (fault is not OperationCanceledException || !stop.IsCancellationRequested)
+        {
+            parts.Log.AttemptFailed(fault, job.Held.Record.Attempts, job.Id, parts.Keys.Queue);
+            string error = fault?.ToString()
+                ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";
+            await job.FailAsync(error, retry: true, CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,23 @@
+using System.Text.Json.Serialization;
+
+namespace Loom.Store;
+
+/// <summary>Where a job stands.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<JobState>))]
+public enum JobState
+{
+    /// <summary>The job waits for its time or for a worker.</summary>
+    Waiting = 0,
+
+    /// <summary>A worker holds the job's claim.</summary>
+    Running = 1,
+
+    /// <summary>A worker completed the job. The store forgets it after <see cref="JobWorkerOptions.KeepDone"/>.</summary>
+    Done = 2,
+
+    /// <summary>The job used up its attempts. The store keeps it until it is retried or removed.</summary>
+    Dead = 3,
+
+    /// <summary>The job was cancelled. The store keeps it until it is retried or removed.</summary>
+    Cancelled = 4,
+}

@@ -1,0 +1,107 @@
+namespace Loom.Store.Jobs;
+
+/// <summary>One open job as a worker's replica knew it.</summary>
+internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision, long ModRevision);
+
+/// <summary>
+/// A queue's open jobs and their claims, in the order in which they should run. It mirrors keys of the store, so the
+/// store's quota bounds it. Not safe from several threads.
+/// </summary>
+internal sealed class OpenJobs
+{
+    private readonly Dictionary<string, OpenJob> jobs = [];
+    private readonly Dictionary<string, long> claims = [];
+    private readonly SortedSet<OpenJob> due = new(Comparer<OpenJob>.Create(ByTurn));
+    private readonly SortedSet<OpenJob> later = new(Comparer<OpenJob>.Create(ByTime));
+
+    /// <summary>When the next delayed job falls due.</summary>
+    public DateTimeOffset? NextDue => later.Min?.Record.DueAt;
+
+    /// <summary>The create revision of a job's claim; 0: it has none.</summary>
+    public long ClaimOf(string id) => claims.GetValueOrDefault(id);
+
+    /// <summary>Null: the job is not open any more.</summary>
+    public void SetJob(string id, OpenJob? job)
+    {
+        if (jobs.Remove(id, out OpenJob? old))
+        {
+            Withdraw(old);
+        }
+
+        if (job is not null)
+        {
+            jobs[id] = job;
+            Offer(job);
+        }
+    }
+
+    /// <summary>0: the claim has ended. If the job is still open then, it is free to be taken over.</summary>
+    public void SetClaim(string id, long createRevision)
+    {
+        jobs.TryGetValue(id, out OpenJob? job);
+        if (createRevision == 0)
+        {
+            claims.Remove(id);
+            Offer(job);
+        }
+        else
+        {
+            claims[id] = createRevision;
+            Withdraw(job);
+        }
+    }
+
+    /// <summary>Takes a job out of the line until it changes, or is offered again.</summary>
+    /// <param name="now">The wall clock.</param>
+    /// <param name="skip">Passes over so many jobs, but never to a lower priority.</param>
+    public OpenJob? Take(DateTimeOffset now, int skip)
+    {
+        while (later.Min is { } first && first.Record.DueAt <= now)
+        {
+            later.Remove(first);
+            due.Add(first);
+        }
+
+        if (due.Min is not { } chosen)
+        {
+            return null;
+        }
+
+        if (skip > 0)
+        {
+            int priority = chosen.Record.Priority;
+            chosen = due.Take(skip + 1).TakeWhile(job => job.Record.Priority == priority).Last();
+        }
+
+        due.Remove(chosen);
+        return chosen;
+    }
+
+    /// <summary>Puts a job into the line, unless it has changed or is claimed.</summary>
+    public void Offer(OpenJob? job)
+    {
+        if (job is not null && ReferenceEquals(jobs.GetValueOrDefault(job.Id), job) && !claims.ContainsKey(job.Id))
+        {
+            Withdraw(job);
+            (job.Record.DueAt is null ? due : later).Add(job);
+        }
+    }
+
+    private static int ByTurn(OpenJob x, OpenJob y) =>
+        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority)
+        : x.CreateRevision != y.CreateRevision ? x.CreateRevision.CompareTo(y.CreateRevision)
+        : string.CompareOrdinal(x.Id, y.Id);
+
+    private static int ByTime(OpenJob x, OpenJob y) =>
+        x.Record.DueAt != y.Record.DueAt
+            ? Nullable.Compare(x.Record.DueAt, y.Record.DueAt)
+            : string.CompareOrdinal(x.Id, y.Id);
+
+    private void Withdraw(OpenJob? job)
+    {
+        if (job is not null && !due.Remove(job) && job.Record.DueAt is not null)
+        {
+            later.Remove(job);
+        }
+    }
+}

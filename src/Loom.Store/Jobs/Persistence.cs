@@ -1,0 +1,52 @@
+using Loom.Raft;
+using Loom.Store.Locks;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>
+/// Repeats a write that is safe to repeat until it has an answer. The worker's lease bounds that: without a quorum it
+/// is lost within its time to live, and its claims end with it.
+/// </summary>
+internal static class Persistence
+{
+    /// <summary>By the system's clock: a test's clock must not have to move for a retry.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    public static bool IsPassing(LoomException fault) =>
+        fault.Code is not (LoomErrorCode.Stopped or LoomErrorCode.Failed)
+        && (Retries.IsPassing(fault) || fault.Code == LoomErrorCode.StateAwaited);
+
+    /// <summary>The answer, and whether an earlier try may have been applied too.</summary>
+    /// <exception cref="LoomException">A lasting fault, or the last one. Its outcome is that of all tries.</exception>
+    public static async ValueTask<(T Answer, bool InDoubt)> RunAsync<T>(
+        Func<ValueTask<T>> write,
+        RenewedLease lease,
+        CancellationToken token
+    )
+    {
+        bool inDoubt = false;
+        while (true)
+        {
+            try
+            {
+                return (await write().ConfigureAwait(false), inDoubt);
+            }
+            catch (LoomException fault) when (IsPassing(fault) && lease.Lives)
+            {
+                inDoubt |= fault.Outcome == WriteOutcome.Unknown;
+                await Task.Delay(Pause, token).ConfigureAwait(false);
+            }
+            catch (LoomException fault) when (inDoubt && fault.Outcome != WriteOutcome.Unknown)
+            {
+                throw Unknown(fault);
+            }
+        }
+    }
+
+    public static OutcomeUnknownException Unknown(LoomException? cause) =>
+        new(
+            LoomErrorCode.DeadlineExceeded,
+            "LOOM1009: A write of a job got no answer, and a second try could not tell what became of it. Outcome of this write: unknown. Read the job to learn its state.",
+            cause
+        );
+}

@@ -1,0 +1,107 @@
+using System.Globalization;
+using System.Text.Json;
+using Cronos;
+using static Loom.Store.Conditions;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>When a schedule falls due, and what is written then.</summary>
+internal static class Timetable
+{
+    /// <summary>Null: no queue wrote these bytes under this name.</summary>
+    public static JobSchedule? Read(string? name, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return
+                JsonSerializer.Deserialize(bytes.Span, JobJson.Default.JobSchedule)
+                    is { Name: not null, Cron: not null, Options.TimeZone: not null } schedule
+                && schedule.Name == name
+                ? schedule
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    public static byte[] ToBytes(JobSchedule schedule) =>
+        JsonSerializer.SerializeToUtf8Bytes(schedule, JobJson.Default.JobSchedule);
+
+    /// <exception cref="ArgumentException">The expression or the zone is wrong, or it never falls due.</exception>
+    public static DateTimeOffset First(string cron, string zone, DateTimeOffset now) =>
+        Next(cron, zone, now)
+        ?? throw new ArgumentException(
+            $"The cron expression '{cron}' never falls due. Nothing was written.",
+            nameof(cron)
+        );
+
+    /// <summary>A server that sets its schedules at its start must not wipe out a time that was missed.</summary>
+    public static JobSchedule Replace(JobSchedule? stored, JobSchedule wanted, DateTimeOffset now) =>
+        stored is not null
+        && (stored.Next <= now || (stored.Cron, stored.Options.TimeZone) == (wanted.Cron, wanted.Options.TimeZone))
+            ? wanted with
+            {
+                Next = stored.Next,
+            }
+            : wanted;
+
+    /// <summary>Enqueues the due job and moves the schedule on. Of all workers that try this, one succeeds.</summary>
+    /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
+    public static Transaction Fire(JobKeys keys, JobSchedule schedule, long modRevision, DateTimeOffset now)
+    {
+        DateTimeOffset after = schedule.Options.CatchUp == JobCatchUp.Each ? schedule.Next : now;
+        byte[] key = keys.Schedule[schedule.Name];
+        Operation onward = Next(schedule.Cron, schedule.Options.TimeZone, after) is { } next
+            ? new PutOperation(key, ToBytes(schedule with { Next = next }))
+            : keys.Schedule.Delete(schedule.Name);
+        string id = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{schedule.Name}@{schedule.Next.UtcDateTime:yyyy-MM-ddTHH:mm:ss}Z"
+        );
+        JobRecord job = new()
+        {
+            Priority = schedule.Options.Priority,
+            MaxAttempts = schedule.Options.MaxAttempts,
+            CreatedAt = schedule.Next,
+        };
+        return new Transaction(
+            [ModRevision(key) == modRevision],
+            [onward, JobWrites.Enqueue(keys, id, job, schedule.Payload)],
+            []
+        );
+    }
+
+    private static DateTimeOffset? Next(string cron, string zone, DateTimeOffset after)
+    {
+        ArgumentNullException.ThrowIfNull(zone);
+        TimeZoneInfo? found = TimeZoneInfo.Utc;
+        if (zone != "UTC" && !TimeZoneInfo.TryFindSystemTimeZoneById(zone, out found))
+        {
+            throw new ArgumentException(
+                $"This machine does not know the time zone '{zone}'. Nothing was written. Use a name such as Europe/Berlin, and install tzdata.",
+                nameof(zone)
+            );
+        }
+
+        return Parse(cron).GetNextOccurrence(after, found)?.ToUniversalTime();
+    }
+
+    private static CronExpression Parse(string cron)
+    {
+        bool hasSeconds = cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length == 6;
+        try
+        {
+            return CronExpression.Parse(cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
+        }
+        catch (Exception fault) when (fault is FormatException or ArgumentException or MissingSeedException)
+        {
+            throw new ArgumentException(
+                $"'{cron}' is not a cron expression: {fault.Message} Nothing was written. Write five fields, such as '30 2 * * *'.",
+                nameof(cron),
+                fault
+            );
+        }
+    }
+}

@@ -1,0 +1,10 @@
+namespace Loom.Store;
+
+/// <summary>
+/// Runs a transaction on a cluster, as <see cref="ILoomStore.TransactAsync(Transaction, ReadConsistency?, CancellationToken)"/>
+/// does. One that only reads must be linearizable.
+/// </summary>
+public delegate ValueTask<TransactionResult> TransactionRunner(
+    Transaction transaction,
+    CancellationToken cancellationToken
+);
