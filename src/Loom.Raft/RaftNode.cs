@@ -61,9 +61,20 @@ public sealed class RaftNode : IRaftNode
         Task.Run(
             () =>
             {
-                ReplicaHost host = new(settings, machine);
-                host.Start(cancellationToken);
-                return new RaftNode(host, settings.Options);
+                try
+                {
+                    ReplicaHost host = new(settings, machine);
+                    host.Start(cancellationToken);
+                    return new RaftNode(host, settings.Options);
+                }
+                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+                {
+                    throw new RaftException(
+                        RaftErrorCode.CannotOpen,
+                        DirectoryTrouble.Describe(settings.Options.DataDirectory, e),
+                        inner: e
+                    );
+                }
             },
             cancellationToken
         );

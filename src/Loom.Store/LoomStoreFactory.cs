@@ -1,5 +1,6 @@
 using System.Numerics;
 using Loom.Raft;
+using Loom.Shared;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
@@ -68,6 +69,16 @@ internal static class LoomStoreFactory
             }
 
             // The node has closed the machine, and with it the records, unless its applier hangs: then they stay.
+            if (FileFailure(exception) is { } cause)
+            {
+                throw new LoomException(
+                    LoomErrorCode.CannotOpen,
+                    "LOOM1019: " + DirectoryTrouble.Describe(copy.DataDirectory, cause),
+                    WriteOutcome.NotApplied,
+                    exception
+                );
+            }
+
             if (exception is RaftException fault)
             {
                 throw Faults.Translate(fault, isWrite: false, cancellationToken);
@@ -76,6 +87,17 @@ internal static class LoomStoreFactory
             throw;
         }
     }
+
+    /// <summary>The failed file operation that ended an open, also where a thread of the member met it.</summary>
+    private static Exception? FileFailure(Exception? failure) =>
+        failure switch
+        {
+            IOException or UnauthorizedAccessException => failure,
+            RaftException { Code: RaftErrorCode.Failed } or LoomException { Code: LoomErrorCode.Failed } => FileFailure(
+                failure.InnerException
+            ),
+            _ => null,
+        };
 
     private static void WarnAtStart(LoomOptions options, RaftNode node)
     {
@@ -145,13 +167,20 @@ internal static class LoomStoreFactory
     /// </summary>
     private static async Task WaitUntilReadyAsync(RaftNode node, CancellationToken cancellationToken)
     {
-        await node.WaitForLeaderAsync(cancellationToken).ConfigureAwait(false);
-        while (true)
+        // A log that pauses cannot take this member's vote for itself.
+        await node.WaitAsync(static status => !status.Leader.IsNone || status.LogPause is not null, cancellationToken)
+            .ConfigureAwait(false);
+        while (node.Status.LogPause is null)
         {
             try
             {
                 await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
                 return;
+            }
+            catch (RaftException fault) when (fault.Code == RaftErrorCode.Failed && node.Status.Failure is not null)
+            {
+                // Throws, and names the cause, which the answer to a read does not.
+                await node.WaitAsync(static _ => false, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftException fault)
                 when (fault.Code == RaftErrorCode.DeadlineExceeded && !cancellationToken.IsCancellationRequested)

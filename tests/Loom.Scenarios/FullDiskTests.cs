@@ -219,10 +219,13 @@ public sealed class FullDiskTests
         load.Start([.. cluster.Nodes.Where(node => node != full)], valueBytes: 1 << 10);
         await Task.Delay(TimeSpan.FromSeconds(2));
         DiskOf(cluster, full).Fill();
-        for (int round = 0; round < 3; round++)
+        for (int round = 0; round < 5; round++)
         {
             await Task.Delay(TimeSpan.FromSeconds(1));
             full.Kill();
+
+            // What the member gave back in its last life is taken by a neighbour.
+            DiskOf(cluster, full).Fill();
             cluster.Start(full);
             await UntilAsync(
                 cluster,
@@ -245,6 +248,56 @@ public sealed class FullDiskTests
             "the alarm stays"
         );
         await load.StopAsync();
+        await JudgeAsync(cluster, load);
+    }
+
+    /// <summary>Nobody else can lead, and from the third start on this member has no space for its own vote.</summary>
+    [Test]
+    public async Task A_lone_member_comes_up_on_its_full_disk_again_and_again([Values] bool hasCheckpoint)
+    {
+        TestRun.RequireTime();
+        disks.Add(SmallDisk.Mount(Path.Combine(root, LoomCluster.NamesOfThree[0]), 200));
+        using LoomCluster cluster = await LoomCluster.StartOneInAsync(root);
+        LoomProcess node = cluster.Nodes[0];
+        Load load = new(cluster);
+        load.Start([node], valueBytes: 64);
+        await UntilAsync(cluster, () => Task.FromResult(load.Acknowledged > 100), "it takes no puts");
+        await load.StopAsync();
+        if (hasCheckpoint)
+        {
+            await node.TerminateAsync();
+        }
+
+        for (int round = 0; round < 5; round++)
+        {
+            node.Kill();
+            disks[0].Fill();
+            cluster.Start(node);
+            await UntilAsync(
+                cluster,
+                async () => await cluster.StatusAsync(node) is { Failure.Length: 0 },
+                "it does not come up on a full disk"
+            );
+            RangeResponse local = await cluster
+                .Kv(node)
+                .RangeAsync(
+                    new RangeRequest
+                    {
+                        Key = Load.Prefix,
+                        RangeEnd = Load.PrefixEnd,
+                        Serializable = true,
+                    },
+                    deadline: DateTime.UtcNow.AddSeconds(30)
+                );
+            Assert.That(local.Count, Is.GreaterThan(90), $"round {round}\n{cluster.Outputs()}");
+        }
+
+        await UntilAsync(
+            cluster,
+            async () => await cluster.StatusAsync(node) is { SpaceRefusal.Length: > 0 },
+            "it does not say that its disk is full"
+        );
+        disks[0].Free();
         await JudgeAsync(cluster, load);
     }
 

@@ -170,6 +170,35 @@ internal sealed class RestartTests
         Assert.That(Enumerable.Range(0, Large).Count(i => again.Get(Key(i)) is not null), Is.EqualTo(Large));
     }
 
+    // Goal: a file operation that fails during an open is CannotOpen, whichever thread meets it. Method: a directory
+    // stands where the log wants a file; then the disk of the records fails while the log is replayed.
+    [Test]
+    public async Task A_file_operation_that_fails_during_an_open_says_what_to_do([Values] bool inTheLog)
+    {
+        LoomOptions options = new() { DataDirectory = Path.Combine(root, "live") };
+        await using (LoomStore live = await LoomStore.OpenAsync(options))
+        {
+            await live.PutAsync(Key(0), Key(0));
+            Records.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
+        }
+
+        options = new() { DataDirectory = Path.Combine(root, "copy") };
+        if (inTheLog)
+        {
+            Directory.CreateDirectory(Path.Combine(options.DataDirectory, "raft", "0000000000000003.log"));
+        }
+        else
+        {
+            options.BeforeAllocateRecords = _ => throw new IOException("Input/output error", 5);
+        }
+
+        LoomException refused = (
+            await Assert.ThrowsAsync<LoomException>(async () => await LoomStore.OpenAsync(options))
+        )!;
+        Assert.That(refused.Code, Is.EqualTo(LoomErrorCode.CannotOpen), refused.ToString());
+        Assert.That(refused.Message, Does.Contain(options.DataDirectory).And.Contain("start the member again"));
+    }
+
     // What the caller of a failed member is told: repair the cause, and start it again. Method: the disk of the records
     // fails under large values, and works again.
     [Test]

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Loom.Raft.Platform;
+using Loom.Shared;
 
 namespace Loom.Raft.DataDirectory;
 
@@ -30,7 +31,17 @@ internal static class ForgottenMark
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), Version);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(6), (ushort)text.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        SmallFile.Replace(files, directory, FileName, bytes);
+        try
+        {
+            SmallFile.Replace(files, directory, FileName, bytes);
+        }
+        catch (NoSpaceException)
+        {
+            // The name alone is the mark, and an empty file takes no block.
+            using IFile empty = files.Open($"{directory}/{FileName}", create: true);
+            empty.Flush();
+            files.FlushDirectory(directory);
+        }
     }
 
     /// <summary>Refuses a directory that has the mark, whether the mark is intact or not.</summary>
@@ -54,7 +65,7 @@ internal static class ForgottenMark
             directory,
             intact
                 ? Encoding.UTF8.GetString(read[HeadBytes..])
-                : "it says that this directory is out of date, in words that are damaged"
+                : "it says that this directory is out of date, in words that are damaged or found no space"
         );
     }
 

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
+using Loom.Shared;
 
 namespace Loom.Raft.DataDirectory;
 
@@ -103,11 +104,7 @@ internal sealed class MemberDirectory : IDisposable
         catch (IOException e)
         {
             directory.Dispose();
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The data directory {directory.path} cannot be used: {e.Message}.",
-                inner: e
-            );
+            throw new RaftException(RaftErrorCode.CannotOpen, DirectoryTrouble.Describe(directory.path, e), inner: e);
         }
         catch
         {

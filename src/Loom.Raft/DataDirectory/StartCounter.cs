@@ -46,8 +46,7 @@ internal static class StartCounter
             at = at[8..];
         }
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        SmallFile.Replace(files, directory, FileName, bytes);
-        SmallFile.Prepare(files, directory, FileName, Bytes);
+        SmallFile.Exchange(files, directory, FileName, bytes);
         return now;
     }
 
@@ -56,8 +55,7 @@ internal static class StartCounter
     /// <exception cref="RaftException">CannotOpen: another format.</exception>
     public static (StartCount Starts, ulong Last) Read(IFileSystem files, string directory, MemberIdentity identity)
     {
-        string path = $"{directory}/{FileName}";
-        if (!files.FileExists(path))
+        if (SmallFile.PathOfExchanged(files, directory, FileName) is not { } path)
         {
             return (StartCount.None, 0);
         }

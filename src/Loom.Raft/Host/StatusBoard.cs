@@ -11,6 +11,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
     private volatile Configuration inForce = configuration;
     private volatile TaskCompletionSource? changed;
     private volatile bool hasFailed;
+    private volatile Exception? cause;
     private long loopStalls;
     private long leaderChanges;
     private string placement = "";
@@ -39,6 +40,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
 
     public void Fail(Exception failure)
     {
+        cause = failure;
         hasFailed = true;
         Publish(status with { Role = NodeRole.Failed, Failure = failure.Message }, inForce);
     }
@@ -110,7 +112,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
             }
             if (now.Failure is not null)
             {
-                throw new RaftException(RaftErrorCode.Failed, $"This member has failed: {now.Failure}");
+                throw new RaftException(RaftErrorCode.Failed, $"This member has failed: {now.Failure}", inner: cause);
             }
             if (now.Role == NodeRole.Stopped)
             {

@@ -72,6 +72,9 @@ internal sealed class LogBatch
     /// <summary>Size of a segment that this batch began; 0 when it went into the current one.</summary>
     internal long StartedSegmentBytes { get; set; }
 
+    /// <summary>It is the unproven batch that a start has found: it may use the <see cref="RescueFile"/>.</summary>
+    internal bool IsWrittenAgain { get; init; }
+
     internal bool IsEmpty => entries.Count == 0 && marks.Count == 0;
 
     /// <summary>

@@ -112,6 +112,7 @@ internal static class LogDirectory
                 saltSeed
             );
             recovery.Settle(writer);
+            writer.PrepareRescue();
             content.Index.DropBelow(state.BaseIndex);
             LogSegments segments = new(
                 scan.Segments,

@@ -19,7 +19,11 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
         {
             if (SegmentHeader.SequenceOf(name) is { } sequence && sequence > scan.End.Sequence)
             {
-                files.Delete(SegmentHeader.PathOf(directory, sequence));
+                string path = SegmentHeader.PathOf(directory, sequence);
+                if (scan.Unproven.Count == 0 || !RescueFile.TryTakeBack(files, directory, path))
+                {
+                    files.Delete(path);
+                }
             }
         }
 
@@ -43,6 +47,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
     /// where it lies is not enough: if the process ended because a flush had failed, the kernel has marked those pages
     /// clean, reads them back from memory and flushes nothing.
     /// The old copy stays until the new one is flushed; then it is behind the end that the new segment's header names.
+    /// On a full disk the fresh segment is the <see cref="RescueFile"/>.
     /// Then the last segment's unused rest is cut off (L2).
     /// </summary>
     public void Settle(LogWriter writer)
@@ -75,7 +80,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, LogScan s
 
     private LogBatch UnprovenBatch(LogWriter writer)
     {
-        LogBatch batch = new(writer);
+        LogBatch batch = new(writer) { IsWrittenAgain = true };
         batch.Reset(0);
         foreach ((RecordKind kind, byte[] payload) in scan.Unproven)
         {

@@ -24,6 +24,7 @@ internal sealed class LogWriter : IDisposable
     private readonly LogIdentity identity;
     private readonly DurableLogOptions options;
     private readonly SegmentPool pool;
+    private readonly RescueFile rescue;
     private readonly SyncedEnd synced;
     private readonly StreamState state;
     private readonly LogBuffer buffer = new();
@@ -70,6 +71,7 @@ internal sealed class LogWriter : IDisposable
         this.identity = identity;
         this.options = options;
         this.pool = pool;
+        rescue = new RescueFile(files, directory, options, pool);
         this.synced = synced;
         this.state = state;
         this.checksum = checksum;
@@ -90,7 +92,11 @@ internal sealed class LogWriter : IDisposable
             long bytes = BatchBytes(batch);
             long writeAt = offset;
             bool startsSegment = segment is null || offset + bytes > capacity;
-            NewSegment next = startsSegment ? Obtain(bytes) : default;
+            NewSegment next = startsSegment ? Obtain(bytes, batch.IsWrittenAgain) : default;
+            if (!startsSegment)
+            {
+                HoldRescue(bytes);
+            }
             begun = true;
             if (startsSegment)
             {
@@ -172,6 +178,9 @@ internal sealed class LogWriter : IDisposable
     /// <summary>At open, when nothing had to be written again: everything up to here is flushed.</summary>
     public void MarkSynced() => synced.Settle(vouched);
 
+    /// <inheritdoc cref="RescueFile.Prepare"/>
+    public void PrepareRescue() => rescue.Prepare();
+
     /// <summary>After the last batch: the next start may rely on the synced end even after a power cut (L4).</summary>
     public void Dispose()
     {
@@ -243,29 +252,50 @@ internal sealed class LogWriter : IDisposable
     /// crash that leaves it without a header is undone by recovery.
     /// </summary>
     /// <exception cref="NoSpaceException">There is no space for it; nothing has changed.</exception>
-    private NewSegment Obtain(long batchBytes)
+    private NewSegment Obtain(long batchBytes, bool mayUseRescue)
     {
-        long restatementBytes = RecordCodec.RoundUpToBlock(
-            RecordCodec.BatchRecordBytes
-                + RecordCodec.HeadBytes
-                + RecordCodec.RestatementPayloadBytes
-                + state.Restated.Sum(c => RecordCodec.HeadBytes + 8L + c.Bytes.Length)
-        );
-        long needed = SegmentHeader.BlockBytes + restatementBytes + batchBytes;
-        long bytes = Math.Max(options.SegmentBytes, RecordCodec.RoundUpToBlock(needed));
+        long restatementBytes = RestatementBytes();
+        long needed = RecordCodec.RoundUpToBlock(SegmentHeader.BlockBytes + restatementBytes + batchBytes);
+        long bytes = Math.Max(options.SegmentBytes, needed);
         string path = SegmentHeader.PathOf(directory, sequence + 1);
-        SpareSegment spare = pool.Take(bytes);
+        SpareSegment spare = default;
         try
         {
-            files.Rename($"{directory}/{spare.Name}", path);
+            spare = pool.Take(bytes);
+            pool.Rename(spare, path);
         }
-        catch (NoSpaceException)
+        catch (NoSpaceException) when (mayUseRescue)
         {
-            pool.Return(spare);
-            throw;
+            spare = default;
+            bytes = rescue.Become(path, needed);
         }
 
         return new NewSegment(files.Open(path, create: false), bytes, spare.IsFilled ? bytes : 0, restatementBytes);
+    }
+
+    /// <summary>
+    /// Takes the space that a start needs to write this batch once more. The first batch of a segment needs none: a
+    /// start drops it if it is unproven (L5).
+    /// </summary>
+    private void HoldRescue(long batchBytes)
+    {
+#if LOOM_MUTATIONS
+        if (Mutations.On("S6-write-without-rescue"))
+        {
+            return;
+        }
+#endif
+        rescue.Hold(SegmentHeader.BlockBytes + RestatementBytes() + batchBytes);
+    }
+
+    private long RestatementBytes()
+    {
+        long bytes = RecordCodec.BatchRecordBytes + RecordCodec.HeadBytes + RecordCodec.RestatementPayloadBytes;
+        for (int i = 0; i < state.Configurations.Count; i++)
+        {
+            bytes += RecordCodec.HeadBytes + 8L + state.Configurations[i].Bytes.Length;
+        }
+        return RecordCodec.RoundUpToBlock(bytes);
     }
 
     /// <summary>

@@ -79,31 +79,36 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
 
     /// <summary>Log-writer thread: a file of this size to rename; where none waits, a new one.</summary>
     /// <exception cref="NoSpaceException">Neither a spare nor space for a file is there.</exception>
-    public SpareSegment Take(long bytes)
-    {
-        if (bytes == options.SegmentBytes)
-        {
-            lock (gate)
-            {
-                if (ready.Count > 0)
-                {
-                    int at = Math.Max(0, ready.FindIndex(spare => spare.IsFilled));
-                    SpareSegment taken = ready[at];
-                    ready.RemoveAt(at);
-                    return taken;
-                }
-            }
-        }
+    public SpareSegment Take(long bytes) => (bytes == options.SegmentBytes ? TryTake() : null) ?? Create(bytes);
 
-        return Create(bytes);
-    }
-
-    /// <summary>Log-writer thread: it could not be used now.</summary>
-    public void Return(SpareSegment spare)
+    /// <summary>Log-writer thread: a spare to rename; null: none waits.</summary>
+    public SpareSegment? TryTake()
     {
         lock (gate)
         {
-            ready.Add(spare);
+            if (ready.Count == 0)
+            {
+                return null;
+            }
+            int at = Math.Max(0, ready.FindIndex(spare => spare.IsFilled));
+            SpareSegment taken = ready[at];
+            ready.RemoveAt(at);
+            return taken;
+        }
+    }
+
+    /// <summary>Log-writer thread: gives a spare that was taken its new path.</summary>
+    /// <exception cref="NoSpaceException">The directory has no room for the name; the spare waits again.</exception>
+    public void Rename(SpareSegment spare, string path)
+    {
+        try
+        {
+            files.Rename($"{directory}/{spare.Name}", path);
+        }
+        catch (NoSpaceException)
+        {
+            Return(spare);
+            throw;
         }
     }
 
@@ -191,6 +196,14 @@ internal sealed class SegmentPool(IFileSystem files, string directory, DurableLo
     }
 
     public void Dispose() => filling?.Dispose();
+
+    private void Return(SpareSegment spare)
+    {
+        lock (gate)
+        {
+            ready.Add(spare);
+        }
+    }
 
     private SpareSegment Create(long bytes)
     {

@@ -27,11 +27,7 @@ internal sealed class DirectoryLock : IDisposable
         }
         catch (IOException e)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The data directory {directory} cannot be used: {e.Message}. Check that it can be written by this user.",
-                inner: e
-            );
+            throw new RaftException(RaftErrorCode.CannotOpen, DirectoryTrouble.Describe(directory, e), inner: e);
         }
     }
 

@@ -45,7 +45,22 @@ internal static class KeptSpace
         {
             using SafeFileHandle handle = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite);
             long length = RandomAccess.GetLength(handle);
-            return length <= segmentBytes && Posix.TryZero(path, handle, 0, length);
+            if (length > segmentBytes)
+            {
+                return false;
+            }
+
+            if (!Posix.TryZero(path, handle, 0, length))
+            {
+                // A file system without the call, such as tmpfs.
+                byte[] zeros = new byte[64 * 1024];
+                for (long at = 0; at < length; at += zeros.Length)
+                {
+                    RandomAccess.Write(handle, zeros.AsSpan(0, (int)Math.Min(zeros.Length, length - at)), at);
+                }
+            }
+
+            return true;
         }
         catch (IOException)
         {

@@ -31,6 +31,12 @@ internal static partial class Posix
     /// </summary>
     public static bool IsOutOfSpace(int errno) => errno is NoSpace or QuotaReached;
 
+    /// <summary>Whether a failure, or one of its causes, says that there is no space.</summary>
+    public static bool IsOutOfSpace(Exception failure) =>
+        failure is NoSpaceException
+        || IsOutOfSpace(failure.HResult)
+        || (failure.InnerException is { } cause && IsOutOfSpace(cause));
+
     /// <summary>
     /// For data: only the user that the member runs as may look into the directory. One that exists keeps its mode,
     /// which is the operator's.

@@ -119,6 +119,53 @@ public sealed class StartCounterTests
         }
     }
 
+    /// <summary>S6. What the member gives back is gone at once, and each start is cut off at one of its steps.</summary>
+    [Test]
+    public void On_a_full_disk_every_start_counts_wherever_the_one_before_was_cut_off([Values] bool powerCut)
+    {
+        SimulatedDisk disk = Disk();
+        ulong counted = StartCounter.Raise(disk, "m", Identity, 1).Starts;
+        disk.PowerCut();
+        disk.CapacityBytes = 0;
+        for (int first = 0; first < 18; first++)
+        {
+            for (int second = 0; second < 18; second++)
+            {
+                Start(first, isPowerCut: false);
+                Start(second, powerCut);
+                Start(int.MaxValue, powerCut);
+            }
+        }
+
+        Assert.That(counted, Is.GreaterThan(18 * 18));
+
+        void Start(int steps, bool isPowerCut)
+        {
+            disk.CrashAfter(steps);
+            try
+            {
+                ulong starts = StartCounter.Raise(disk, "m", Identity, 1).Starts;
+                Assert.That(starts, Is.InRange(counted + 1, counted + 3));
+                counted = starts;
+            }
+            catch (SimulatedCrashException)
+            {
+                // This start has greeted nobody.
+            }
+            (isPowerCut ? disk.PowerCut : (Action)disk.Kill)();
+        }
+    }
+
+    [Test]
+    public void A_directory_is_marked_also_on_a_full_disk()
+    {
+        SimulatedDisk disk = Disk();
+        disk.CapacityBytes = 0;
+        ForgottenMark.Write(disk, "m", "west says so");
+        disk.PowerCut();
+        Assert.Throws<CorruptionException>(() => ForgottenMark.RequireNone(disk, "m"));
+    }
+
     private static SimulatedDisk Disk()
     {
         SimulatedDisk disk = new(1);

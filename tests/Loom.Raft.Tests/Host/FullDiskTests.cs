@@ -211,6 +211,26 @@ public sealed class FullDiskTests
         Assert.That((await again.ProposeAsync(new byte[] { 40 }, RealCluster.Soon())).Result, Is.EqualTo(41));
     }
 
+    [Test]
+    public async Task A_new_member_without_space_for_its_log_is_told_what_to_do()
+    {
+        await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
+        RaftException refused = await RealCluster.Thrown(async () =>
+            await RaftNode.OpenAsync(
+                RaftNode.SettingsFor(cluster.Options("solo"), 5) with
+                {
+                    Files = new FullFiles { Full = true },
+                },
+                new ListMachine()
+            )
+        );
+        Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
+        Assert.That(refused.Message, Does.Contain("No space left").And.Contain("Free some space"));
+
+        // The directory is not locked, and what the first attempt left is no obstacle.
+        _ = await (await cluster.StartAsync("solo")).ReadBarrierAsync(RealCluster.Soon());
+    }
+
     private sealed class FullFiles : IFileSystem
     {
         private readonly PosixFileSystem real = PosixFileSystem.Instance;

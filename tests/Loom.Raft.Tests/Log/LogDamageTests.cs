@@ -32,7 +32,7 @@ internal sealed class LogDamageTests
     {
         SimulatedDisk disk = Flushed(out List<Entry> entries, fromSnapshot);
         int refused = 0;
-        foreach (string name in disk.ListFiles(Directory))
+        foreach (string name in disk.ListFiles(Directory).Where(n => n != RescueFile.FileName))
         {
             byte[] bytes = disk.ReadAll($"{Directory}/{name}");
             for (int at = 0; at < bytes.Length; at++)
@@ -68,7 +68,9 @@ internal sealed class LogDamageTests
     public void A_log_cut_anywhere_below_its_synced_end_is_refused()
     {
         SimulatedDisk disk = Flushed(out List<Entry> entries);
-        foreach (string name in disk.ListFiles(Directory).Where(n => n != SyncedEnd.FileName))
+        foreach (
+            string name in disk.ListFiles(Directory).Where(n => n is not (SyncedEnd.FileName or RescueFile.FileName))
+        )
         {
             int length = disk.ReadAll($"{Directory}/{name}").Length;
             for (int cut = 0; cut < length; cut += cut % 4096 < 300 ? 1 : 97)

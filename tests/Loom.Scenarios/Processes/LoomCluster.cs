@@ -92,13 +92,18 @@ internal sealed class LoomCluster : IDisposable
     }
 
     /// <summary>One member, alone.</summary>
-    public static Task<LoomCluster> StartOneAsync(params string[] options)
+    public static Task<LoomCluster> StartOneAsync(params string[] options) =>
+        StartOneAsync(Directory.CreateTempSubdirectory("loom-scenario-").FullName, leavesRoot: false, options);
+
+    /// <summary>One member, alone, with its directory in a root that the caller has made.</summary>
+    public static Task<LoomCluster> StartOneInAsync(string root) => StartOneAsync(root, leavesRoot: true, []);
+
+    private static Task<LoomCluster> StartOneAsync(string root, bool leavesRoot, string[] options)
     {
-        string root = Directory.CreateTempSubdirectory("loom-scenario-").FullName;
         int[] ports = FreePorts.Take(2);
         return StartAsync(
             root,
-            leavesRoot: false,
+            leavesRoot,
             [new LoomProcess(Datacenters[0], Datacenters[0], false, ports[0], ports[1], root) { Options = options }]
         );
     }

@@ -528,7 +528,9 @@ internal sealed class SimMember : IMemberView
         IsSpoiled = true;
         List<string> files =
         [
-            .. Disk.ListFiles(SimCluster.LogDirectory).Select(f => SimCluster.LogDirectory + "/" + f),
+            .. Disk.ListFiles(SimCluster.LogDirectory)
+                .Where(f => f != RescueFile.FileName)
+                .Select(f => SimCluster.LogDirectory + "/" + f),
         ];
         string file = random.Pick(files);
         byte[] bytes = Disk.ReadAll(file);

@@ -434,7 +434,6 @@ internal sealed class LogModel
                     goto case 1;
                 }
                 log.Dispose();
-                disk.CapacityBytes = long.MaxValue;
                 Reopen();
                 break;
             case 1:
@@ -565,9 +564,9 @@ internal sealed class LogModel
                 disk.CrashAfter(long.MaxValue);
                 return;
             }
-            catch (NoSpaceException)
+            catch (NoSpaceException e)
             {
-                disk.CapacityBytes = long.MaxValue;
+                throw new LogViolationException($"seed {seed}: the log does not open on a full disk (S6)", e);
             }
             catch (Exception e) when (e is SimulatedCrashException or IOException)
             {

@@ -54,6 +54,7 @@ internal sealed class LogMutationTests
     [TestCase("S3-base-without-configuration", 1ul)]
     [TestCase("S3-install-over-longer-log", 1ul)]
     [TestCase("S6-full-disk-is-success", 1ul)]
+    [TestCase("S6-write-without-rescue", 1ul)]
     public void A_broken_rule_is_caught(string mutation, ulong recordedSeed)
     {
         // The recorded seed catches at once; when the code has changed under it, the search begins anew.
