@@ -12,6 +12,9 @@ namespace Loom.Store;
 /// Durability: a write that returned is flushed on a majority of voters and applied here. Visibility: it is seen by
 /// every later linearizable read on every replica, and by every read on this one. Errors: <see cref="LoomException"/>;
 /// its <see cref="LoomException.Outcome"/> says what is known of the write.
+/// While the store closes, calls end with <see cref="LoomErrorCode.Stopped"/>. Once <c>DisposeAsync</c> has returned,
+/// new calls throw <see cref="ObjectDisposedException"/>, and <see cref="Status"/> can still be read. A view
+/// (<see cref="As"/>) is never disposed of: its calls go on to say Stopped.
 /// </remarks>
 public interface ILoomStore : IAsyncDisposable
 {

@@ -91,7 +91,7 @@ public sealed class LoomCluster
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        access.Replica.ThrowIfClosed();
+        access.ThrowIfClosed();
         if (!access.Trusts)
         {
             // It needs a quorum anyway, so who was root a moment ago is no more, also where that is not applied yet.

@@ -96,6 +96,7 @@ public sealed class LoomLeases
     /// </remarks>
     public ValueTask<LeaseRenewal> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
+        access.ThrowIfDisposed();
         if (access.Trusts)
         {
             return new(renewals.RenewAsync(null, id, cancellationToken));

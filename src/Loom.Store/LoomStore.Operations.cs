@@ -42,7 +42,7 @@ public sealed partial class LoomStore
     /// <inheritdoc/>
     public async ValueTask TransferLeadershipAsync(ulong target = 0, CancellationToken cancellationToken = default)
     {
-        Replica.ThrowIfClosed();
+        Access.ThrowIfClosed();
         if (!Access.Trusts)
         {
             // It needs a quorum anyway, so who was root a moment ago is no more, also where that is not applied yet.
@@ -101,7 +101,7 @@ public sealed partial class LoomStore
     /// </summary>
     private async ValueTask CatchUpAsync(CancellationToken cancellationToken)
     {
-        Replica.ThrowIfClosed();
+        Access.ThrowIfClosed();
         if (Access.Trusts || Replica.Status.Raft is { NoQuorum: true } or { Leader.IsNone: true })
         {
             return;

@@ -56,7 +56,7 @@ public sealed partial class LoomStore
     public RangeResult Range(RangeQuery query)
     {
         ArgumentNullException.ThrowIfNull(query);
-        Replica.ThrowIfClosed();
+        Access.ThrowIfClosed();
         ThrowIf(RequestChecks.Check(query));
         return Read(
             query,
@@ -126,7 +126,7 @@ public sealed partial class LoomStore
     private CallerAccess AccessForGet(ReadOnlyMemory<byte> key)
     {
         CallerAccess caller = Access;
-        caller.Replica.ThrowIfClosed();
+        caller.ThrowIfClosed();
         if (key.IsEmpty || key.Length > CommandLimits.MaxKeyBytes)
         {
             ThrowIf(RequestChecks.Check(new RangeQuery(KeyRange.Single(key))));

@@ -18,7 +18,7 @@ public sealed partial class LoomStore
     /// <inheritdoc/>
     public IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default)
     {
-        Replica.ThrowIfClosed();
+        Access.ThrowIfClosed();
         WatchChecks.Check(query);
 
         // What comes after the call belongs to it, whenever its reader begins to read.
@@ -34,7 +34,7 @@ public sealed partial class LoomStore
     {
         CallerAccess caller = Access;
         LoomStateMachine machine = caller.Replica.Machine;
-        caller.Replica.ThrowIfClosed();
+        caller.ThrowIfClosed();
         return new LoomWatchStream(
             machine.Watches,
             () => _ = machine.Serving,

@@ -112,17 +112,17 @@ internal static class LoomStoreFactory
 
         if (ListedMembers.Contradiction(options, cluster) is { } contradiction)
         {
-            log.LogWarning("{Contradiction}", contradiction);
+            log.LogWarning(StoreEvents.MembersDiffer, "{Contradiction}", contradiction);
         }
 
         if (ListedMembers.OverruledGoal(options, cluster) is { } goal)
         {
-            log.LogWarning("{Goal}", goal);
+            log.LogWarning(StoreEvents.GoalDiffers, "{Goal}", goal);
         }
 
         if (PreferredPlaces.Unknown(options, cluster) is { } unknown)
         {
-            log.LogWarning("{Unknown}", unknown);
+            log.LogWarning(StoreEvents.UnknownDatacenter, "{Unknown}", unknown);
         }
     }
 
@@ -207,6 +207,7 @@ internal static class LoomStoreFactory
             },
             fault =>
                 log.LogCritical(
+                    StoreEvents.RecordStoreFailed,
                     fault,
                     "The record store has failed; this member serves nothing more. Mend the disk and restart it: it goes on from its last checkpoint and the log."
                 ),

@@ -31,10 +31,7 @@ internal sealed class ClosingTests
         await store.DisposeAsync().AsTask().WaitAsync(Patience);
         Assert.That(records.Disposed, Is.False, "the applier is in the middle of an append");
         Assert.That(async () => await put.WaitAsync(Patience), Throws.InstanceOf<OutcomeUnknownException>());
-        Assert.That(
-            () => store.Get("a"u8.ToArray()),
-            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Stopped)
-        );
+        Assert.That(() => store.Get("a"u8.ToArray()), Throws.InstanceOf<ObjectDisposedException>());
         records.Gate.Set();
         Directory.Delete(directory, recursive: true);
     }

@@ -195,7 +195,7 @@ internal sealed class EmbeddingSampleTests
     /// </summary>
     internal static void RequireOnPage(string sample, [CallerFilePath] string file = "")
     {
-        string page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(file)!, "../../docs/embedding.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embedding.md"));
         string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
         string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
         Assert.That(Lines(onPage), Is.EqualTo(Lines(here)));

@@ -293,8 +293,8 @@ internal sealed class LoomStoreTests
         await store.DisposeAsync();
         await store.DisposeAsync();
         Assert.That(async () => await read, Refused(LoomErrorCode.Stopped));
-        Assert.That(() => store.Get(A), Refused(LoomErrorCode.Stopped));
-        Assert.That(async () => await store.PutAsync(A, A), Refused(LoomErrorCode.Stopped));
+        Assert.That(() => store.Get(A), Throws.InstanceOf<ObjectDisposedException>());
+        Assert.That(async () => await store.PutAsync(A, A), Throws.InstanceOf<ObjectDisposedException>());
     }
 
     [Test]

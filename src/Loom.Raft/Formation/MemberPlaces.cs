@@ -1,4 +1,5 @@
 using Loom.Raft.DataDirectory;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 
@@ -244,6 +245,7 @@ internal sealed class MemberPlaces
         {
             move.IsRefused = true;
             log.LogError(
+                RaftEvents.AddressTaken,
                 "{Member} says that members reach it at {Url}, which is the address of {Other}. The cluster keeps the old address of {Member}. Start {Member} with an address of its own",
                 member.Name,
                 url,

@@ -1,3 +1,4 @@
+using Loom.Raft.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Formation;
@@ -33,7 +34,7 @@ internal sealed class PeerProblems(ILogger log)
         }
         if (!all.Values.Any(t => t.IsTheirs == trouble.IsTheirs && t.Reason == trouble.Reason))
         {
-            log.LogError("{Problem}", trouble);
+            log.LogError(RaftEvents.PeerRefused, "{Problem}", trouble);
         }
         all[peer] = trouble;
         return true;

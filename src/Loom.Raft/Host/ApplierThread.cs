@@ -241,6 +241,7 @@ internal sealed class ApplierThread
             return;
         }
         log.LogWarning(
+            RaftEvents.SlowApply,
             "Applying took {Seconds:0.0} s, and all writes waited on this member. The most of it was probably entry {Index}: {Kind} of {Bytes} bytes, for which {Keys} keys were looked at or changed; {Others} other entries were applied with it",
             took / 1e9,
             heaviest.Index,

@@ -1,3 +1,4 @@
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
 
@@ -41,7 +42,11 @@ internal static class Draining
         }
         catch (Exception e) when (e is RaftException or TimeoutException)
         {
-            context.Log.LogInformation("Leadership was not handed over: {Reason}", e.Message);
+            context.Log.LogInformation(
+                RaftEvents.HandOverFailed,
+                "Leadership was not handed over: {Reason}",
+                e.Message
+            );
         }
     }
 }

@@ -87,7 +87,7 @@ internal sealed class HostContext
         }
         catch (Exception e)
         {
-            Log.LogError(e, "Closing the {What} failed", what);
+            Log.LogError(RaftEvents.CloseFailed, e, "Closing the {What} failed", what);
             return false;
         }
     }

@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Replica;
 using Loom.Raft.Topology;
 using Microsoft.Extensions.Logging;
@@ -29,7 +30,7 @@ internal sealed class LeaderSeatDuty(HostContext context, RunningReplica running
         BetterLeader? better = seat.Look(core.Configuration, core.Hears, running.Replica.WriteOrigins);
         if (better is not null)
         {
-            context.Log.LogInformation("Leadership moves: {Reason}", better.Reason);
+            context.Log.LogInformation(RaftEvents.LeadershipMoves, "Leadership moves: {Reason}", better.Reason);
             context.Inbox.Post(new HandOver(better.Target));
         }
     }

@@ -1,3 +1,4 @@
+using Loom.Raft.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
@@ -9,11 +10,11 @@ internal static class MemberFailure
     {
         if (peers.Formation.IsRemoved)
         {
-            log.LogWarning("This member leaves its cluster: {Reason}", failure.Message);
+            log.LogWarning(RaftEvents.MemberLeaves, "This member leaves its cluster: {Reason}", failure.Message);
         }
         else
         {
-            log.LogCritical(failure, "This member has failed and acknowledges nothing more");
+            log.LogCritical(RaftEvents.MemberFailed, failure, "This member has failed and acknowledges nothing more");
         }
         board.Fail(failure);
         // The others shall not wait for a silent leader: broken connections and a closed port tell them at once (E2).

@@ -1,4 +1,5 @@
 using Loom.Raft.DataDirectory;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Formation;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
@@ -177,7 +178,7 @@ internal sealed class MemberPeers
         PeerMemory memory = directory.ReadPeers(out string? trouble);
         if (trouble is not null)
         {
-            context.Log.LogWarning("{Problem}", trouble);
+            context.Log.LogWarning(RaftEvents.PeerMemoryDamaged, "{Problem}", trouble);
         }
         return standing with
         {
@@ -227,6 +228,7 @@ internal sealed class MemberPeers
         if (context.Options.InitialCluster.Any(m => m.Name == self.Name && m.Datacenter == datacenter))
         {
             context.Log.LogWarning(
+                RaftEvents.DatacenterDiffers,
                 "{Member} is in the datacenter {Known}, as the cluster knows it, and not in {Listed}, as its settings say. To move it, remove it from the cluster and add it again",
                 self.Name,
                 self.Datacenter,

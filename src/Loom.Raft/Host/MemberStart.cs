@@ -1,5 +1,6 @@
 using System.Runtime.ExceptionServices;
 using Loom.Raft.DataDirectory;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Formation;
 using Loom.Raft.Log;
 using Loom.Raft.Transport;
@@ -122,7 +123,7 @@ internal sealed class MemberStart : IDisposable
             string? obstacle = formation.Problem;
             if (obstacle != said && !formation.IsRefused)
             {
-                context.PeerLog.LogInformation("Forming: {Problem}", said = obstacle);
+                context.PeerLog.LogInformation(RaftEvents.Forming, "Forming: {Problem}", said = obstacle);
             }
             _ = context.Wake.Wait(1_000_000_000);
         }
@@ -187,6 +188,7 @@ internal sealed class MemberStart : IDisposable
     private RecoveredLog StartOver(CorruptionException damage, CancellationToken cancellationToken)
     {
         log.LogCritical(
+            RaftEvents.DirectoryDamaged,
             "The data directory must not be used any more: {Damage} Asking the other members to be filled from them",
             damage.Message
         );
@@ -205,7 +207,12 @@ internal sealed class MemberStart : IDisposable
             Look(cancellationToken);
         }
         string aside = directory.SetAside();
-        log.LogWarning("The damaged data directory is now {Aside}; {Directory} is a new one", aside, directory.Path);
+        log.LogWarning(
+            RaftEvents.DirectoryPutAside,
+            "The damaged data directory is now {Aside}; {Directory} is a new one",
+            aside,
+            directory.Path
+        );
         return Join(decision);
     }
 
@@ -242,6 +249,7 @@ internal sealed class MemberStart : IDisposable
         RecoveredLog made = found = directory.Form(initial);
         peers.Formation.Formed(directory.Identity.ClusterId, directory.Starts);
         log.LogInformation(
+            RaftEvents.ClusterFormed,
             "The cluster {Cluster:x} is formed: {Members}",
             directory.Identity.ClusterId,
             string.Join(", ", initial.Members.Select(m => m.Name))
@@ -257,6 +265,7 @@ internal sealed class MemberStart : IDisposable
     {
         RecoveredLog made = found = directory.Join(decision);
         log.LogWarning(
+            RaftEvents.JoinsCluster,
             "The cluster {Cluster:x} has formed without this data directory: it joins as {Name} ({Id})",
             decision.ClusterId,
             directory.Identity.Name,

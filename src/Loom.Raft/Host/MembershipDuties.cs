@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.DataDirectory;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Formation;
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
@@ -94,6 +95,7 @@ internal sealed class MembershipDuties(HostContext context, RunningReplica runni
         if (peer.Forgot && formation.Forgot(peer.Id))
         {
             log.LogError(
+                RaftEvents.PeerLostData,
                 "Member {Peer} refuses entries that it had acknowledged: it has lost data, and takes no part any more. Delete its data directory and start it again",
                 peer.Id
             );
@@ -142,7 +144,11 @@ internal sealed class MembershipDuties(HostContext context, RunningReplica runni
         {
             // What is not remembered is only not noticed; whether the disk still serves is for the log to find out
             // (L1).
-            log.LogWarning("What is known of the other members' starts could not be written: {Reason}", e.Message);
+            log.LogWarning(
+                RaftEvents.PeerMemoryNotWritten,
+                "What is known of the other members' starts could not be written: {Reason}",
+                e.Message
+            );
         }
         writingPeers = false;
         context.Wake.Set();
@@ -171,7 +177,7 @@ internal sealed class MembershipDuties(HostContext context, RunningReplica runni
         // Older members read the role of a lost one as "does not vote", which is all that they must know.
         if ((Replace(at) ?? Promote(at) ?? advised) is { } change)
         {
-            log.LogInformation("Proposing: {Change}", change.What);
+            log.LogInformation(RaftEvents.MembershipProposed, "Proposing: {Change}", change.What);
             context.Inbox.Post(new ConfigurationRequested(core.Configurations[^1], change.Configuration));
             return;
         }

@@ -1,3 +1,4 @@
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Replica;
 using Loom.Shared;
 using Microsoft.Extensions.Logging;
@@ -25,6 +26,7 @@ internal sealed class ReplicaClosing(HostContext context, RunningReplica running
         if (!written || !free)
         {
             log.LogError(
+                RaftEvents.ThreadDidNotEnd,
                 "The {What} did not end in time; it is not closed and the directory stays locked",
                 written ? "state machine" : "log writer"
             );
@@ -66,6 +68,7 @@ internal sealed class ReplicaClosing(HostContext context, RunningReplica running
         if (!failed && !running.Applier.CheckpointAtClose(remaining()))
         {
             log.LogWarning(
+                RaftEvents.LastCheckpointUnfinished,
                 "The last checkpoint was not finished in time: the next start replays the log from the one before"
             );
         }
@@ -105,7 +108,11 @@ internal sealed class ReplicaClosing(HostContext context, RunningReplica running
             }
             catch (NoSpaceException e)
             {
-                log.LogWarning("The last entries were not written, there is no space: {Reason}", e.Message);
+                log.LogWarning(
+                    RaftEvents.LastEntriesNotWritten,
+                    "The last entries were not written, there is no space: {Reason}",
+                    e.Message
+                );
                 return;
             }
             batch.Flush();

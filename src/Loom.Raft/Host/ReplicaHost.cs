@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Transport;
@@ -177,6 +178,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         else
         {
             context.Log.LogError(
+                RaftEvents.LoopDidNotEnd,
                 "The loop did not end in time; its files stay open and the directory stays locked until it does"
             );
         }
@@ -228,7 +230,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         // Dispose has returned, so the other threads may have their time.
         closeBy = Now + closeLimit;
         Release();
-        context.Log.LogInformation("The loop has ended late; the files are closed");
+        context.Log.LogInformation(RaftEvents.LoopEndedLate, "The loop has ended late; the files are closed");
     }
 
     /// <summary>Once; after the loop has ended, or if it never ran.</summary>

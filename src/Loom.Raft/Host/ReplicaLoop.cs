@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -119,13 +120,18 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         if (effects.Unfit && unfitLine.TryTake(at))
         {
             log.LogWarning(
+                RaftEvents.LeaderDiskHangs,
                 "The disk of this leader answers no more, while a majority continues: another member becomes the leader. Check the disk of {Directory}",
                 running.Directory.Path
             );
         }
         if (effects.AcceptedRisk is { } risk)
         {
-            log.LogWarning("The members change, and less may be lost afterwards. The reason given: {Reason}", risk);
+            log.LogWarning(
+                RaftEvents.RiskAccepted,
+                "The members change, and less may be lost afterwards. The reason given: {Reason}",
+                risk
+            );
         }
         // Before anyone is answered: a caller that reads the status finds its own write in it.
         Publish(effects, at);
@@ -150,7 +156,11 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
     {
         foreach (DiscardedSnapshot discarded in effects.Discarded)
         {
-            log.LogInformation("The snapshot that was collected is not installed: {Reason}", discarded.Reason);
+            log.LogInformation(
+                RaftEvents.SnapshotDiscarded,
+                "The snapshot that was collected is not installed: {Reason}",
+                discarded.Reason
+            );
             running.Snapshots.Settled(discarded.Installation);
         }
     }
@@ -161,6 +171,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         if (before is null && now is not null)
         {
             log.LogWarning(
+                RaftEvents.PausedForSpace,
                 "The {What} has no space and waits: {Reason}. Free space on that disk; it then continues by itself",
                 what,
                 now
@@ -168,7 +179,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         }
         else if (before is not null && now is null)
         {
-            log.LogInformation("The {What} goes on: there is space", what);
+            log.LogInformation(RaftEvents.ResumedWithSpace, "The {What} goes on: there is space", what);
         }
     }
 
@@ -201,6 +212,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
     {
         condemned = true;
         log.LogCritical(
+            RaftEvents.DataDiffers,
             "The data of this member differs from that of the majority at entry {Index}. It answers no reads and takes no writes until it has copied the data of another member. Nothing needs to be done. Copy its data directory if you want to find the cause",
             index
         );
@@ -219,6 +231,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
             return;
         }
         log.LogWarning(
+            RaftEvents.LoopStalled,
             "The loop {How} by {Milliseconds} ms, more than a quarter of the election timeout ({Stalls} so far): the machine or the process was held up",
             how,
             nanoseconds / 1_000_000,

@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.DataDirectory;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
@@ -60,7 +61,11 @@ internal sealed class ReplicaOpening(
         }
         catch (SnapshotNeededException e) when (!peers.IsAlone)
         {
-            context.Log.LogWarning("{Reason}. It is taken, and what is here is given up", e.Message);
+            context.Log.LogWarning(
+                RaftEvents.StateReplaced,
+                "{Reason}. It is taken, and what is here is given up",
+                e.Message
+            );
             return apply.Open(origin with { StartOver = true });
         }
     }
@@ -77,7 +82,7 @@ internal sealed class ReplicaOpening(
         }
         catch (SnapshotNeededException e) when (!peers.IsAlone)
         {
-            context.Log.LogWarning("{Reason}. It is taken", e.Message);
+            context.Log.LogWarning(RaftEvents.StateNeeded, "{Reason}. It is taken", e.Message);
         }
         catch (CorruptionException damage) when (!peers.IsAlone)
         {

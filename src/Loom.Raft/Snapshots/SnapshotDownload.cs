@@ -1,3 +1,4 @@
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 
@@ -67,7 +68,12 @@ internal sealed class SnapshotDownload(
         {
             throw new WireException(refusal.Text);
         }
-        log.LogInformation("Member {Source} gives no snapshot: {Reason}", source, refusal.Text);
+        log.LogInformation(
+            RaftEvents.SnapshotRefused,
+            "Member {Source} gives no snapshot: {Reason}",
+            source,
+            refusal.Text
+        );
         Drop();
         choice.Refused(now(), source, refusal);
     }
@@ -85,6 +91,7 @@ internal sealed class SnapshotDownload(
         InstallationException.Guard(() => installation = need.BeginInstall(manifest));
         inbound = new InboundSnapshot(source, manifest, installation!, offer.EstimatedBytes);
         log.LogInformation(
+            RaftEvents.SnapshotOffered,
             "Member {Source} gives a snapshot of entry {Index}, about {Bytes} bytes",
             source,
             manifest.At.Index,

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
@@ -199,6 +200,7 @@ internal sealed class SnapshotReceiver
             if (e.IsDamage)
             {
                 log.LogError(
+                    RaftEvents.SnapshotDamaged,
                     "The snapshot that member {Source} sent is damaged ({Error}); another member is asked",
                     source,
                     e.Message
@@ -206,7 +208,11 @@ internal sealed class SnapshotReceiver
                 choice.Damaged(now(), source);
                 return;
             }
-            log.LogError(e.InnerException, "Collecting a snapshot failed on this side; it is begun anew");
+            log.LogError(
+                RaftEvents.SnapshotIntakeFailed,
+                e.InnerException,
+                "Collecting a snapshot failed on this side; it is begun anew"
+            );
             choice.Unreachable(now(), source);
             _ = changed.Wait(limits.ProblemPause);
         }
@@ -236,6 +242,7 @@ internal sealed class SnapshotReceiver
                 if (fruitless >= limits.Attempts || (fruitless > 0 && download.Source is null))
                 {
                     log.LogWarning(
+                        RaftEvents.SnapshotSourceGivenUp,
                         "Member {Source} does not give its snapshot ({Reason}); another member is asked",
                         source,
                         e.Message
@@ -245,6 +252,7 @@ internal sealed class SnapshotReceiver
                     return;
                 }
                 log.LogInformation(
+                    RaftEvents.SnapshotResumed,
                     "The snapshot connection to {Source} broke at {Bytes} bytes ({Reason}); it is resumed",
                     source,
                     download.Position.Bytes,
@@ -268,6 +276,7 @@ internal sealed class SnapshotReceiver
         }
         download.Drop();
         log.LogInformation(
+            RaftEvents.SnapshotReceived,
             "The snapshot of entry {Index} is here and whole: {Bytes} bytes",
             whole.Manifest.At.Index,
             whole.Position.Bytes

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 
@@ -74,6 +75,7 @@ internal sealed class SnapshotSender(
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
             log.LogInformation(
+                RaftEvents.SnapshotConnectionEnded,
                 "The snapshot connection of {Peer} ended at {Bytes} bytes: {Reason}",
                 connection.Peer,
                 mine?.Position.Bytes ?? 0,
@@ -216,6 +218,7 @@ internal sealed class SnapshotSender(
             );
         }
         log.LogInformation(
+            RaftEvents.SnapshotSending,
             "Member {Peer} is given the state of entry {Index}, from byte {From} of about {Bytes}",
             connection.Peer,
             captured.Manifest.At.Index,
@@ -256,7 +259,12 @@ internal sealed class SnapshotSender(
             catch (Exception e)
             {
                 // The state is damaged, or was taken back by compaction: whatever it is, nothing more comes from here.
-                log.LogError(e, "Reading the snapshot for member {Peer} failed", connection.Peer);
+                log.LogError(
+                    RaftEvents.SnapshotReadFailed,
+                    e,
+                    "Reading the snapshot for member {Peer} failed",
+                    connection.Peer
+                );
                 return Refuse(
                     connection,
                     new SnapshotRefusal(RefusalReason.Failed, 0, $"reading its state failed: {e.Message}")
@@ -285,6 +293,7 @@ internal sealed class SnapshotSender(
             throw new WireException($"a frame of kind {(byte)kind} where a snapshot is acknowledged");
         }
         log.LogInformation(
+            RaftEvents.SnapshotSent,
             "Member {Peer} has the whole snapshot: {Chunks} chunks, {Bytes} bytes in {Seconds:F1} s",
             connection.Peer,
             position.Chunks,

@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Proposals;
 using Microsoft.Extensions.Logging;
 
@@ -139,6 +140,7 @@ internal sealed class LaneWriter(Peer peer, TransportContext context)
             // A bound that no proposal passes (MaxProposalBytes); dropping is all that is left, and it must not be
             // silent.
             context.Log.LogError(
+                RaftEvents.MessageTooLarge,
                 "A message of {Bytes} bytes to {Peer} is above the limit of {Limit} and was dropped",
                 rest.Length,
                 peer.Target.Title,

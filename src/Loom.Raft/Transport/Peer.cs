@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Loom.Raft.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;
@@ -195,6 +196,7 @@ internal sealed class Peer : IDisposable
             context.Events.ProcessDied(Target.Id);
         }
         context.Log.LogWarning(
+            RaftEvents.PeerEnded,
             "Member {Peer}: its connection broke and its port refuses, so its process has ended",
             Target.Title
         );

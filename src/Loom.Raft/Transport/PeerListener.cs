@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 using Loom.Shared;
 using Microsoft.Extensions.Logging;
@@ -47,7 +48,7 @@ internal sealed class PeerListener : IDisposable
         listener = address.Listen(backlog: 128);
         if (OpenPort.Warning(address, ((IPEndPoint)listener.LocalEndPoint!).Address, tls?.Options) is { } warning)
         {
-            context.Log.LogWarning("{Warning}", warning);
+            context.Log.LogWarning(RaftEvents.ListenWarning, "{Warning}", warning);
         }
         thread = context.NewThread("loom accept", Accept);
     }
@@ -88,7 +89,11 @@ internal sealed class PeerListener : IDisposable
                 }
                 // Out of descriptors, or the connection was gone before we took it: never a reason to stop listening,
                 // and never a busy loop.
-                strangers.LogWarning("Accepting a member's connection failed: {Error}", e.Message);
+                strangers.LogWarning(
+                    RaftEvents.AcceptFailed,
+                    "Accepting a member's connection failed: {Error}",
+                    e.Message
+                );
                 _ = pause.Wait(100_000_000);
             }
         }
@@ -142,7 +147,11 @@ internal sealed class PeerListener : IDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
-            context.Log.LogDebug("A connection to the peer port ended: {Reason}", e.Message);
+            context.Log.LogDebug(
+                RaftEvents.ConnectionEnded,
+                "A connection to the peer port ended: {Reason}",
+                e.Message
+            );
         }
         catch (Exception e)
         {
@@ -234,6 +243,7 @@ internal sealed class PeerListener : IDisposable
         catch (WireException e)
         {
             context.Log.LogError(
+                RaftEvents.BadMessage,
                 "Member {Peer} sent what no member sends ({Error}); its connection was closed",
                 peer.Target.Title,
                 e.Message
@@ -241,7 +251,13 @@ internal sealed class PeerListener : IDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
-            context.Log.LogDebug("The {Lane} lane from {Peer} ended: {Error}", lane, peer.Target.Title, e.Message);
+            context.Log.LogDebug(
+                RaftEvents.LaneEnded,
+                "The {Lane} lane from {Peer} ended: {Error}",
+                lane,
+                peer.Target.Title,
+                e.Message
+            );
         }
         finally
         {
@@ -285,7 +301,7 @@ internal sealed class PeerListener : IDisposable
             }
             lastComplaints.Enqueue(complaint);
         }
-        strangers.LogWarning("Refused a connection of {Complaint}", complaint);
+        strangers.LogWarning(RaftEvents.ConnectionRefused, "Refused a connection of {Complaint}", complaint);
     }
 
     private static IPAddress? AddressOf(Socket accepted)

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using Loom.Raft.Consensus;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 using Microsoft.Extensions.Logging;
 
@@ -397,6 +398,6 @@ internal sealed class SendingLane : IDisposable
         {
             return;
         }
-        context.Log.LogWarning("Member {Peer}: {Problem}", peer.Target.Title, trouble);
+        context.Log.LogWarning(RaftEvents.PeerUnreachable, "Member {Peer}: {Problem}", peer.Target.Title, trouble);
     }
 }

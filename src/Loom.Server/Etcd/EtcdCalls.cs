@@ -36,6 +36,11 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         {
             throw Refuse(context, call, exception);
         }
+        catch (ObjectDisposedException closed) when (closed.ObjectName == nameof(LoomStore))
+        {
+            // A few calls read through the node's own store, and not through a caller's view.
+            throw Refuse(context, call, new LoomException(LoomErrorCode.Stopped, "LOOM1010: The store is closed."));
+        }
         catch (Exception exception)
         {
             call.End(exception);

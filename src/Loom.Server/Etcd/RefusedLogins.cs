@@ -1,3 +1,5 @@
+using Loom.Server.Errors;
+
 namespace Loom.Server.Etcd;
 
 /// <summary>
@@ -18,6 +20,7 @@ internal sealed class RefusedLogins(ILogger<RefusedLogins> log)
         if (line.TryTake())
         {
             log.LogWarning(
+                NodeEvents.LoginRefused,
                 "Refused a login as {User} from {Peer}. Refused since the last such line: {Count}",
                 Plain(user),
                 peer,

@@ -75,7 +75,7 @@ internal sealed class HealthProbe(ILoomStore store)
             _ = store.Get(AnyKey);
             return null;
         }
-        catch (LoomException exception)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             return exception.Message;
         }
@@ -98,7 +98,7 @@ internal sealed class HealthProbe(ILoomStore store)
             await store.ReadBarrierAsync(deadline.Token).ConfigureAwait(false);
             return null;
         }
-        catch (LoomException exception)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             return exception.Message;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using Loom.Server.Errors;
 using Loom.Server.Etcd;
 using Loom.Shared;
 using Microsoft.AspNetCore.Connections;
@@ -52,6 +53,7 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
         if (line.TryTake())
         {
             log.LogWarning(
+                NodeEvents.TooManyConnections,
                 "Refused a client at {Address}, which holds {Held} of {Open} connections. There is room for {Most}: raise the limit of open files (LimitNOFILE= in a unit of systemd, ulimit -n in a shell)",
                 from,
                 own,

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Loom.Server.Errors;
 using Loom.Server.Etcd;
 using Loom.Shared;
 using Microsoft.AspNetCore.Connections;
@@ -120,7 +121,12 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
     {
         if (line.TryTake())
         {
-            log.LogWarning("Refused a client at {Address}: {Trouble}", connection.RemoteEndPoint, trouble);
+            log.LogWarning(
+                NodeEvents.ClientRefused,
+                "Refused a client at {Address}: {Trouble}",
+                connection.RemoteEndPoint,
+                trouble
+            );
         }
     }
 }

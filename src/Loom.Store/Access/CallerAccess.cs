@@ -64,8 +64,29 @@ internal sealed class CallerAccess
     /// <summary>The access of another identity to the same replica.</summary>
     public CallerAccess As(LoomIdentity caller) => new(Replica, Passwords, caller);
 
+    /// <summary>
+    /// Only the embedding process can dispose of the store, so only its calls are mistakes afterwards. Any other caller
+    /// is told that the member has stopped, and may go to another one.
+    /// </summary>
+    public void ThrowIfDisposed()
+    {
+        if (Replica.IsClosed && Trusts)
+        {
+            throw Faults.Disposed();
+        }
+    }
+
+    /// <summary>Throws if the store is disposed of, or is closing.</summary>
+    public void ThrowIfClosed()
+    {
+        ThrowIfDisposed();
+        Replica.ThrowIfClosed();
+    }
+
     public ValueTask<ProposalResult> ProposeAsync(Command command, CancellationToken cancellationToken)
     {
+        ThrowIfDisposed();
+
         // No more work than reading the request took. What costs more comes when the caller is known.
         Replica.Check(command);
         if (identity is not null && (identity != LoomIdentity.Anonymous || Auth.State.IsEnabled))
@@ -103,8 +124,11 @@ internal sealed class CallerAccess
     }
 
     /// <summary>Waits until all that was committed before is applied here. The caller is not checked.</summary>
-    public ValueTask BarrierAsync(CancellationToken cancellationToken) =>
-        Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken);
+    public ValueTask BarrierAsync(CancellationToken cancellationToken)
+    {
+        ThrowIfDisposed();
+        return Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken);
+    }
 
     /// <summary>
     /// Proposes a command as the caller's. Proposes it again when it was judged by users and roles which are others by
@@ -139,10 +163,13 @@ internal sealed class CallerAccess
     /// <summary>
     /// Waits as the consistency asks, and until this replica knows the caller's token, if it was given at all.
     /// </summary>
-    public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken) =>
-        identity is not { Token: not null } and not { Statement: not null }
+    public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken)
+    {
+        ThrowIfDisposed();
+        return identity is not { Token: not null } and not { Statement: not null }
             ? Replica.WaitAsync(consistency, cancellationToken)
             : WaitForTokenAsync(consistency, cancellationToken);
+    }
 
     private async ValueTask WaitForTokenAsync(ReadConsistency consistency, CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using Loom.Store.Apply;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Duties;
@@ -68,6 +69,7 @@ internal sealed class IndexTrimming : IAsyncDisposable
 #pragma warning restore CA1031
         {
             log.LogCritical(
+                StoreEvents.TrimmingFailed,
                 exception,
                 "Trimming compacted keys failed and has ended on this member: its memory is no longer given back. Restart it: its state is rebuilt from the log."
             );

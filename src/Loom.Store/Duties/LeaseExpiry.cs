@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Duties;
@@ -73,7 +74,12 @@ internal sealed class LeaseExpiry(
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
             retryAt = now + RetryMilliseconds;
-            log.LogDebug(exception, "{Count} leases could not be ended, and it will be tried again", command.Ids.Count);
+            log.LogDebug(
+                StoreEvents.LeaseExpiryRetried,
+                exception,
+                "{Count} leases could not be ended, and it will be tried again",
+                command.Ids.Count
+            );
         }
     }
 }

@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 
@@ -77,6 +78,7 @@ internal sealed class QuotaHistory(
         {
             sayAt = now + SayAgainMilliseconds;
             log.LogWarning(
+                StoreEvents.HistoryDroppedForQuota,
                 "The state has {InUse} of the {Quota} bytes of its quota. History older than {Minutes} minutes is dropped now, and each time this happens. To avoid it, compact regularly (--auto-compaction-retention, LoomOptions.AutoCompactionPeriod) or raise --quota-backend-bytes (LoomOptions.QuotaBytes)",
                 state.Sizes.InUseBytes,
                 quotaBytes,
@@ -133,7 +135,7 @@ internal sealed class QuotaHistory(
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
             // Another member was faster, or there is no quorum, or the store closes.
-            log.LogDebug(exception, "Old history was not dropped by this member");
+            log.LogDebug(StoreEvents.HistoryNotDropped, exception, "Old history was not dropped by this member");
         }
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
 using Loom.Store.State;
 using Microsoft.Extensions.Logging;
 
@@ -176,6 +177,7 @@ internal sealed class StoreDuties : IAsyncDisposable
 #pragma warning restore CA1031
         {
             log.LogCritical(
+                StoreEvents.DutiesFailed,
                 exception,
                 "Looking after space, history and leases has ended on this member: alarms are no longer raised or cleared, history is not compacted by itself, and while it leads no lease ends. Restart it."
             );
@@ -309,6 +311,7 @@ internal sealed class StoreDuties : IAsyncDisposable
         {
             saidLow = true;
             log.LogWarning(
+                StoreEvents.LeaderDiskLow,
                 "The disk of this leader is low ({Free} bytes free): another member becomes the leader. Free space on that disk",
                 FreeBytes
             );
@@ -337,6 +340,7 @@ internal sealed class StoreDuties : IAsyncDisposable
         if (await TryAsync(async () => await propose(command, stop).ConfigureAwait(false)).ConfigureAwait(false))
         {
             log.LogCritical(
+                StoreEvents.NoMajorityAgrees,
                 "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: etcdctl endpoint hashkv --cluster. One at a time, delete the data directory of a wrong member and start it again. Then: etcdctl alarm disarm",
                 raft.StatesDifferAt
             );
@@ -366,7 +370,11 @@ internal sealed class StoreDuties : IAsyncDisposable
 
         if (done && !refused)
         {
-            log.LogInformation("History up to revision {Revision} is compacted (automatic)", revision);
+            log.LogInformation(
+                StoreEvents.Compacted,
+                "History up to revision {Revision} is compacted (automatic)",
+                revision
+            );
         }
     }
 
@@ -380,7 +388,7 @@ internal sealed class StoreDuties : IAsyncDisposable
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
-            log.LogDebug(exception, "A duty was not done, and will be tried again");
+            log.LogDebug(StoreEvents.DutyRetried, exception, "A duty was not done, and will be tried again");
             return false;
         }
     }
@@ -389,11 +397,12 @@ internal sealed class StoreDuties : IAsyncDisposable
     {
         if (why is null)
         {
-            log.LogInformation("Puts are taken again: there is space");
+            log.LogInformation(StoreEvents.PutsAccepted, "Puts are taken again: there is space");
         }
         else
         {
             log.LogWarning(
+                StoreEvents.PutsRefused,
                 "Puts are refused here: {Why} ({Free} bytes are free here). Free space on that disk; puts then work again",
                 why,
                 bytes == long.MaxValue ? "?" : bytes.ToString(CultureInfo.InvariantCulture)
@@ -409,6 +418,7 @@ internal sealed class StoreDuties : IAsyncDisposable
         if (command.Raises)
         {
             log.LogWarning(
+                StoreEvents.AlarmRaised,
                 "Alarm {Kind} of {Member} is raised (state {InUse} bytes, quota {Quota}, {Free} bytes free)",
                 alarm.Kind,
                 whose,
@@ -419,7 +429,7 @@ internal sealed class StoreDuties : IAsyncDisposable
         }
         else
         {
-            log.LogInformation("Alarm {Kind} of {Member} is over", alarm.Kind, whose);
+            log.LogInformation(StoreEvents.AlarmOver, "Alarm {Kind} of {Member} is over", alarm.Kind, whose);
         }
     }
 }

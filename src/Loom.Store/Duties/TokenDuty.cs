@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
@@ -93,6 +94,7 @@ internal sealed class TokenDuty(
         {
             lookAt = now + RetryMilliseconds;
             log.LogDebug(
+                StoreEvents.TokenUseRetried,
                 exception,
                 "{Count} tokens in use could not be named in the log, and it will be tried again",
                 uses.Count

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Duties;
@@ -19,6 +20,7 @@ internal static partial class WatchedDirectory
         if (OperatingSystem.IsLinux() && IsWatched(directory))
         {
             log.LogWarning(
+                StoreEvents.DirectoryWatched,
                 "This process watches its data directory {Directory} for changes, so each write wakes one of its threads. The cause is usually the reload of appsettings.json. "
                     + "Set DataDirectory to a place outside the application's folder, or start the application with DOTNET_hostBuilder__reloadConfigOnChange=false.",
                 Path.GetFullPath(directory)

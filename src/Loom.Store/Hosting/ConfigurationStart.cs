@@ -1,3 +1,4 @@
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
@@ -53,7 +54,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
         if (said is not null)
         {
             start.Awaited = null;
-            log.LogInformation("The configuration from the store is complete");
+            log.LogInformation(StoreEvents.ConfigurationComplete, "The configuration from the store is complete");
         }
     }
 
@@ -86,6 +87,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
 
         (said, saidAt) = (awaited, Environment.TickCount64);
         log.LogWarning(
+            StoreEvents.ConfigurationAwaited,
             "The configuration from the store is awaited: {Awaited}. The application is not ready until it is there",
             awaited
         );

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -57,9 +58,14 @@ internal sealed class LeaderServiceRunner<
                 .ConfigureAwait(false);
             return await LeadAsync(lead, self, stopping).ConfigureAwait(false);
         }
-        catch (LoomException exception)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            log?.LogWarning("Standing for {Name} failed, and is tried again: {Message}", name, exception.Message);
+            log?.LogWarning(
+                StoreEvents.CampaignFailed,
+                "Standing for {Name} failed, and is tried again: {Message}",
+                name,
+                exception.Message
+            );
             return false;
         }
     }
@@ -79,7 +85,7 @@ internal sealed class LeaderServiceRunner<
             return true;
         }
 
-        log?.LogInformation("This process leads {Name} ({Token}).", name, lead.Token);
+        log?.LogInformation(StoreEvents.ServiceLeads, "This process leads {Name} ({Token}).", name, lead.Token);
         long began = Environment.TickCount64;
         Exception? fault = await RunAsync(lead, ending.Token).ConfigureAwait(false);
         bool ended = ending.IsCancellationRequested;
@@ -88,6 +94,7 @@ internal sealed class LeaderServiceRunner<
         if (fault is null or FenceLostException || (fault is OperationCanceledException && ended))
         {
             log?.LogInformation(
+                StoreEvents.ServiceLeadEnded,
                 "This process does not lead {Name} any more: {Why}.",
                 name,
                 lead.LostReason
@@ -101,6 +108,7 @@ internal sealed class LeaderServiceRunner<
         }
 
         log?.LogError(
+            StoreEvents.ServiceFailed,
             fault,
             "The service of {Name} failed. Another process may lead next; this one stands again after a pause.",
             name
@@ -153,7 +161,12 @@ internal sealed class LeaderServiceRunner<
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            log?.LogError(exception, "Disposing of the service of {Name} failed.", name);
+            log?.LogError(
+                StoreEvents.ServiceDisposeFailed,
+                exception,
+                "Disposing of the service of {Name} failed.",
+                name
+            );
         }
     }
 
@@ -174,6 +187,7 @@ internal sealed class LeaderServiceRunner<
         )
         {
             log?.LogWarning(
+                StoreEvents.ServiceOutlivesLead,
                 "The service of {Name} still runs, though its leadership has ended: let it return when its token is cancelled.",
                 name
             );
@@ -192,7 +206,7 @@ internal sealed class LeaderServiceRunner<
         {
             line = store.Range(new RangeQuery(KeyRange.Prefix(prefix)));
         }
-        catch (LoomException)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             // This member serves nothing: its hold is as good as lost.
             return Task.CompletedTask;
@@ -219,6 +233,7 @@ internal sealed class LeaderServiceRunner<
                 if (batch.Events.Any(change => Candidate.IsFrom(change.Pair.Value, datacenter)))
                 {
                     log?.LogInformation(
+                        StoreEvents.ServiceGivesWay,
                         "This process gives {Name} over to a candidate in {Datacenter}.",
                         name,
                         datacenter
@@ -229,10 +244,15 @@ internal sealed class LeaderServiceRunner<
             }
         }
         catch (OperationCanceledException) { }
-        catch (LoomException exception)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             // It leads on, where it is: a preference is no promise.
-            log?.LogWarning("The line of {Name} cannot be followed: {Message}", name, exception.Message);
+            log?.LogWarning(
+                StoreEvents.QueueNotFollowed,
+                "The line of {Name} cannot be followed: {Message}",
+                name,
+                exception.Message
+            );
         }
     }
 

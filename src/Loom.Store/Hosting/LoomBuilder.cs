@@ -10,10 +10,18 @@ namespace Loom.Store;
 /// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
 public sealed class LoomBuilder
 {
-    internal LoomBuilder(IServiceCollection services) => Services = services;
+    internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
 
     /// <summary>The services that the store was added to.</summary>
     public IServiceCollection Services { get; }
+
+    /// <summary>The name that <c>AddKeyedLoom</c> gave the store. Null for the store of <c>AddLoom</c>.</summary>
+    public string? Name { get; }
+
+    /// <summary>Finds this builder's store in a host that was built. Extensions use it, so they work with every store.</summary>
+    /// <param name="provider">The services of the host.</param>
+    public ILoomStore GetStore(IServiceProvider provider) =>
+        Name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(Name);
 
     /// <summary>
     /// Adds work that one process of the fleet does at a time: the one that leads the election of this name, in the
@@ -35,7 +43,7 @@ public sealed class LoomBuilder
         configure?.Invoke(options);
         options.Check();
         Services.AddSingleton<IHostedService>(provider => new LeaderServiceRunner<T>(
-            provider.GetRequiredService<ILoomStore>(),
+            GetStore(provider),
             provider,
             name,
             options,
@@ -63,7 +71,7 @@ public sealed class LoomBuilder
         ArgumentNullException.ThrowIfNull(configuration);
         StoreConfigurationSource source = new(LoomConfigurationOptions.Create(prefix, configure));
         configuration.Add(source);
-        Services.AddSingleton(source);
+        Services.AddKeyedSingleton(StoreRegistration.KeyOf(Name), source);
         return this;
     }
 }

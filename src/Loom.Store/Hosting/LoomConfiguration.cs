@@ -10,7 +10,10 @@ namespace Loom.Store.Hosting;
 /// Configuration → options, by hand: no reflection. A value that cannot be read and a key that is no setting are faults
 /// with their path, next to all the others.
 /// </summary>
-internal sealed class LoomConfiguration(IConfiguration configuration) : IValidateOptions<LoomOptions>
+/// <param name="configuration">The section.</param>
+/// <param name="optionsName">The options that it fills. The faults of one store are not those of another.</param>
+internal sealed class LoomConfiguration(IConfiguration configuration, string optionsName = "")
+    : IValidateOptions<LoomOptions>
 {
     private static readonly ConfigurationKeys<TlsOptions> TlsKeys = new ConfigurationKeys<TlsOptions>(
         "a setting of TLS"
@@ -68,7 +71,9 @@ internal sealed class LoomConfiguration(IConfiguration configuration) : IValidat
         [.. Keys.Names, .. TlsKeys.Names.Select(name => $"{nameof(LoomOptions.PeerTls)}:{name}")];
 
     public ValidateOptionsResult Validate(string? name, LoomOptions options) =>
-        faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults);
+        (name ?? "") != optionsName ? ValidateOptionsResult.Skip
+        : faults.Count == 0 ? ValidateOptionsResult.Success
+        : ValidateOptionsResult.Fail(faults);
 
     public void Bind(LoomOptions options)
     {

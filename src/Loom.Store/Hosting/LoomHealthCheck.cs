@@ -57,7 +57,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthQuestion quest
             _ = start.Store.Get(AnyKey);
             return null;
         }
-        catch (LoomException exception)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             return exception.Message;
         }

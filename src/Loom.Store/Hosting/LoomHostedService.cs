@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 
 namespace Loom.Store.Hosting;
 
@@ -10,7 +9,7 @@ namespace Loom.Store.Hosting;
 /// </summary>
 internal sealed class LoomHostedService(
     StoreStart start,
-    IOptions<LoomOptions> options,
+    Func<LoomOptions> readOptions,
     IEnumerable<StoreConfigurationSource> configurations
 ) : IHostedLifecycleService, IDisposable
 {
@@ -19,10 +18,11 @@ internal sealed class LoomHostedService(
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
-        start.Store.Open(await LoomStoreFactory.OpenAsync(options.Value, cancellationToken).ConfigureAwait(false));
+        LoomOptions options = readOptions();
+        start.Store.Open(await LoomStoreFactory.OpenAsync(options, cancellationToken).ConfigureAwait(false));
         ConfigurationStart configuration = new(
             start,
-            options.Value.LoggerFactory?.CreateLogger("Loom.Store.Configuration") ?? NullLogger.Instance
+            options.LoggerFactory?.CreateLogger("Loom.Store.Configuration") ?? NullLogger.Instance
         );
         List<StoreConfigurationSource> later = configuration.Begin(configurations);
         StoreConfigurationSource[] first = [.. later.Where(source => source.HoldsStart)];

@@ -8,6 +8,9 @@ internal sealed class LoomOptionsValidator : IValidateOptions<LoomOptions>
     public ValidateOptionsResult Validate(string? name, LoomOptions options)
     {
         List<string> faults = options.Faults();
-        return faults.Count == 0 ? ValidateOptionsResult.Success : ValidateOptionsResult.Fail(faults);
+        string whose = string.IsNullOrEmpty(name) ? "" : $"In the store '{name}': ";
+        return faults.Count == 0
+            ? ValidateOptionsResult.Success
+            : ValidateOptionsResult.Fail(faults.Select(fault => whose + fault));
     }
 }

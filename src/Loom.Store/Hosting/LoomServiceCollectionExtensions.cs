@@ -1,11 +1,6 @@
 using Loom.Store;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
 namespace Microsoft.Extensions.DependencyInjection;
@@ -19,18 +14,10 @@ public static class LoomServiceCollectionExtensions
     /// Without settings it is a cluster of one with its data in <c>./loom-data</c>. Options are validated at start, all
     /// faults in one message.
     /// Health checks: <c>loom-live</c> (tag live), <c>loom-ready</c> (tag ready), <c>loom-quorum</c> (tag quorum).
+    /// A second call adds no second store: it changes the settings of the first one.
     /// </summary>
-    public static LoomBuilder AddLoom(this IServiceCollection services, Action<LoomOptions>? configure = null)
-    {
-        ArgumentNullException.ThrowIfNull(services);
-        OptionsBuilder<LoomOptions> options = services.AddOptions<LoomOptions>();
-        if (configure is not null)
-        {
-            options.Configure(configure);
-        }
-
-        return Add(services, options);
-    }
+    public static LoomBuilder AddLoom(this IServiceCollection services, Action<LoomOptions>? configure = null) =>
+        StoreRegistration.Add(services, null, configure);
 
     /// <summary>
     /// As above, with settings from a section of the configuration. The keys are the property names of
@@ -41,39 +28,34 @@ public static class LoomServiceCollectionExtensions
     /// <param name="services">The host's.</param>
     /// <param name="configuration">The section. In a whole configuration, which holds the keys of others too, misspelt
     /// keys are not found.</param>
-    public static LoomBuilder AddLoom(this IServiceCollection services, IConfiguration configuration)
+    public static LoomBuilder AddLoom(this IServiceCollection services, IConfiguration configuration) =>
+        StoreRegistration.Add(services, null, configuration);
+
+    /// <summary>
+    /// Adds one more store, which services get with <c>[FromKeyedServices(name)] ILoomStore</c>. It opens and closes as
+    /// the store of <c>AddLoom</c> does, and shares nothing with it. Its data is in <c>./loom-data-NAME</c> by default.
+    /// Its health checks are <c>loom-live-NAME</c>, <c>loom-ready-NAME</c> and <c>loom-quorum-NAME</c>.
+    /// </summary>
+    /// <param name="services">The host's.</param>
+    /// <param name="name">The key of the service, and the name of its options. It is not the name of the member.</param>
+    /// <param name="configure">Changes the settings.</param>
+    public static LoomBuilder AddKeyedLoom(
+        this IServiceCollection services,
+        string name,
+        Action<LoomOptions>? configure = null
+    )
     {
-        ArgumentNullException.ThrowIfNull(services);
-        ArgumentNullException.ThrowIfNull(configuration);
-        LoomConfiguration binder = new(configuration);
-        OptionsBuilder<LoomOptions> options = services.AddOptions<LoomOptions>().Configure(binder.Bind);
-        services.AddSingleton<IValidateOptions<LoomOptions>>(binder);
-        return Add(services, options);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return StoreRegistration.Add(services, name, configure);
     }
 
-    private static LoomBuilder Add(IServiceCollection services, OptionsBuilder<LoomOptions> options)
+    /// <summary>Adds one more store under a name, with settings from a section of the configuration.</summary>
+    /// <param name="services">The host's.</param>
+    /// <param name="name">The key of the service, and the name of its options. It is not the name of the member.</param>
+    /// <param name="configuration">The section, with the same keys as that of <c>AddLoom</c>.</param>
+    public static LoomBuilder AddKeyedLoom(this IServiceCollection services, string name, IConfiguration configuration)
     {
-        options.PostConfigure<IServiceProvider>(
-            static (values, provider) => values.LoggerFactory ??= provider.GetService<ILoggerFactory>()
-        );
-        options.ValidateOnStart();
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<LoomOptions>, LoomOptionsValidator>());
-        services.TryAddSingleton<StoreStart>();
-        services.TryAddSingleton<ILoomStore>(static provider => provider.GetRequiredService<StoreStart>().Store);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, LoomHostedService>());
-        services
-            .AddHealthChecks()
-            .Add(Check("loom-live", LoomHealthQuestion.Live, "live"))
-            .Add(Check("loom-ready", LoomHealthQuestion.Ready, "ready"))
-            .Add(Check("loom-quorum", LoomHealthQuestion.Quorum, "quorum"));
-        return new LoomBuilder(services);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return StoreRegistration.Add(services, name, configuration);
     }
-
-    private static HealthCheckRegistration Check(string name, LoomHealthQuestion question, string tag) =>
-        new(
-            name,
-            provider => new LoomHealthCheck(provider.GetRequiredService<StoreStart>(), question),
-            HealthStatus.Unhealthy,
-            [tag]
-        );
 }

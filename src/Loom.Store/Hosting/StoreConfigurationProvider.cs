@@ -118,6 +118,10 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         {
             return end;
         }
+        catch (ObjectDisposedException)
+        {
+            return Faults.Closed();
+        }
     }
 
     /// <summary>Null: it was read.</summary>
@@ -135,9 +139,22 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         }
     }
 
+    /// <summary>Configuration may outlive its store. To it, a store that is disposed of has stopped.</summary>
+    private RangeResult ReadRange(ILoomStore known)
+    {
+        try
+        {
+            return known.Range(new RangeQuery(range));
+        }
+        catch (ObjectDisposedException)
+        {
+            throw Faults.Closed();
+        }
+    }
+
     private Revision ReadAll(ILoomStore known, bool isLoad)
     {
-        RangeResult read = known.Range(new RangeQuery(range));
+        RangeResult read = ReadRange(known);
         lock (gate)
         {
             LoomException? fault = pairs.Replace(read.Pairs);

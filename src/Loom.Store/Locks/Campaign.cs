@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -57,6 +58,7 @@ internal sealed class Campaign
                 when (exception.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound && tries < MaxClaims)
             {
                 log.LogWarning(
+                    StoreEvents.ClaimLost,
                     "The claim to {Name} was lost while it waited ({Why}), and begins again at the end of the line.",
                     Name,
                     lease.Reason ?? exception.Message

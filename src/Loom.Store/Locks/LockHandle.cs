@@ -1,3 +1,4 @@
+using Loom.Store.Diagnostics;
 using Loom.Store.Locks;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
@@ -111,7 +112,7 @@ public sealed class LockHandle : IAsyncDisposable
 
             await LoseAsync("its key was deleted").ConfigureAwait(false);
         }
-        catch (LoomException exception)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
             await LoseAsync("this member cannot follow it any more: " + exception.Message).ConfigureAwait(false);
         }
@@ -146,7 +147,7 @@ public sealed class LockHandle : IAsyncDisposable
 
     private async ValueTask LoseAsync(string why)
     {
-        log.LogWarning("The hold of {Name} ({Token}) is lost: {Why}.", Name, Token, why);
+        log.LogWarning(StoreEvents.LockLost, "The hold of {Name} ({Token}) is lost: {Why}.", Name, Token, why);
         await lease.LoseAsync(why).ConfigureAwait(false);
     }
 

@@ -154,7 +154,8 @@ internal sealed class RenewedLease : IAsyncDisposable
                 when (exception.Outcome == WriteOutcome.Unknown
                     || exception.Code is LoomErrorCode.LeaderChanged or LoomErrorCode.Overloaded
                 ) { }
-            catch (Exception exception) when (exception is LoomException or OperationCanceledException)
+            catch (Exception exception)
+                when (exception is LoomException or OperationCanceledException or ObjectDisposedException)
             {
                 // The lease has ended already, or the cluster cannot be reached. Then it ends by itself.
                 break;
@@ -222,7 +223,11 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             return false;
         }
-        catch (LoomException exception) when (exception.Code is LoomErrorCode.Stopped or LoomErrorCode.Failed)
+        catch (Exception exception)
+            when (exception
+                    is ObjectDisposedException
+                        or LoomException { Code: LoomErrorCode.Stopped or LoomErrorCode.Failed }
+            )
         {
             await LoseAsync("this member does not run any more: " + exception.Message).ConfigureAwait(false);
         }

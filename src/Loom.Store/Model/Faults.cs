@@ -215,6 +215,12 @@ internal static class Faults
     public static LoomException Closed() =>
         new(LoomErrorCode.Stopped, $"LOOM1010: The store is closed. Nothing was applied. {Fix(LoomErrorCode.Stopped)}");
 
+    public static ObjectDisposedException Disposed() =>
+        new(
+            "LoomStore",
+            "The store was disposed of, or its host has stopped. Nothing was applied. End the work that uses the store first, or open the store again."
+        );
+
     public static LoomException NotOpen() =>
         new(
             LoomErrorCode.Stopped,

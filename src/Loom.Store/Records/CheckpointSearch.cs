@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Records;
@@ -78,7 +79,12 @@ internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose,
         }
         catch (Exception e) when (e is CheckpointDamagedException or IOException && OpenProblem.Of(e) is null)
         {
-            log.LogWarning("The installed state at entry {Index} cannot be used: {Damage}", whose.LogBase, e.Message);
+            log.LogWarning(
+                StoreEvents.InstalledStateDamaged,
+                "The installed state at entry {Index} cannot be used: {Damage}",
+                whose.LogBase,
+                e.Message
+            );
             Damage.Add(e);
             return null;
         }
@@ -108,7 +114,12 @@ internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose,
             }
             catch (Exception e) when (e is CheckpointDamagedException or IOException && OpenProblem.Of(e) is null)
             {
-                log.LogWarning("The checkpoint at entry {Index} cannot be used: {Damage}", name.Index, e.Message);
+                log.LogWarning(
+                    StoreEvents.CheckpointDamaged,
+                    "The checkpoint at entry {Index} cannot be used: {Damage}",
+                    name.Index,
+                    e.Message
+                );
                 Damage.Add(e);
             }
         }

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Shared;
+using Loom.Store.Diagnostics;
 using Loom.Store.Mvcc;
 using Microsoft.Extensions.Logging;
 
@@ -104,6 +105,7 @@ internal sealed class RecordDirectory : IRecordDirectory
         if (damage.Count > 0)
         {
             log.LogWarning(
+                StoreEvents.RecordsRebuilt,
                 "No checkpoint of the records can be used; they are rebuilt from the whole log, which is still there. {Damage}",
                 what
             );
@@ -192,6 +194,7 @@ internal sealed class RecordDirectory : IRecordDirectory
             )
         {
             log.LogWarning(
+                StoreEvents.RecordsDamaged,
                 "The records of the checkpoint at entry {Index} cannot be used: {Damage}",
                 from.Index,
                 e.Message

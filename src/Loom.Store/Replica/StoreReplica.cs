@@ -25,6 +25,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly StoreMetrics? metrics;
     private readonly TimeProvider time;
     private int disposed;
+    private volatile bool isClosed;
 
     /// <param name="node">The member of the cluster.</param>
     /// <param name="machine">Its state.</param>
@@ -110,6 +111,10 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         }
     }
 
+    /// <summary>Closing has ended.</summary>
+    public bool IsClosed => isClosed;
+
+    /// <summary>Throws from the moment at which closing begins.</summary>
     public void ThrowIfClosed()
     {
         if (Volatile.Read(ref disposed) != 0)
@@ -136,5 +141,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         await node.DisposeAsync().ConfigureAwait(false);
         metrics?.Dispose();
         Machine.Waiters.Close();
+        isClosed = true;
     }
 }

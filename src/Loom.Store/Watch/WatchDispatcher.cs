@@ -1,3 +1,4 @@
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Watch;
@@ -98,6 +99,7 @@ internal sealed class WatchDispatcher : IAsyncDisposable
 #pragma warning restore CA1031
         {
             log.LogCritical(
+                StoreEvents.WatchesFailed,
                 exception,
                 "Handing events to watches failed: every watch on this member has ended. Restart it."
             );

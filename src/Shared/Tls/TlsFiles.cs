@@ -165,6 +165,7 @@ internal sealed class TlsFiles
             if (current.Leaf.Thumbprint == before)
             {
                 log.LogInformation(
+                    TlsEvents.CaRenewed,
                     "The CA in {File} was renewed: {Count} certificates",
                     Options.TrustedCaFile,
                     current.Authorities?.Count ?? 0
@@ -173,6 +174,7 @@ internal sealed class TlsFiles
             else
             {
                 log.LogInformation(
+                    TlsEvents.CertificateRenewed,
                     "The certificate in {File} was renewed: {Subject}, valid until {Until:u}",
                     Options.CertificateFile,
                     current.Leaf.Subject,
@@ -192,6 +194,7 @@ internal sealed class TlsFiles
             }
             complaints.Enqueue(e.Message);
             log.LogWarning(
+                TlsEvents.RenewalRefused,
                 "The renewed certificate cannot be used, and the one before stays in use: {Problem}; {Fix}",
                 e.Message,
                 e.Fix

@@ -43,7 +43,7 @@ internal sealed class AddLoomTests
             await host.StopAsync();
             Assert.That(
                 async () => await store.PutAsync("a"u8.ToArray(), default),
-                Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Stopped)
+                Throws.InstanceOf<ObjectDisposedException>()
             );
         }
         finally

@@ -25,6 +25,53 @@ internal sealed class PublicValueTests
         Assert.That(Samples.Text(JsonSerializer.Deserialize(text, type)), Is.EqualTo(Samples.Text(value)), text);
     }
 
+    /// <summary>ASP.NET Core writes names in camel case.</summary>
+    [Test]
+    public void Is_read_back_with_the_settings_of_the_web()
+    {
+        foreach (Type type in Types)
+        {
+            object value = new Samples().Of(type)!;
+            string text = JsonSerializer.Serialize(value, type, JsonSerializerOptions.Web);
+            Assert.That(
+                Samples.Text(JsonSerializer.Deserialize(text, type, JsonSerializerOptions.Web)),
+                Is.EqualTo(Samples.Text(value)),
+                text
+            );
+        }
+    }
+
+    /// <summary>A result that is no record would escape the other tests. What must be disposed of is a handle, not a result.</summary>
+    [Test]
+    public void Every_result_of_a_call_is_among_the_values_that_are_tested()
+    {
+        Type[] exported =
+        [
+            .. typeof(ILoomStore).Assembly.GetExportedTypes(),
+            .. typeof(IRaftNode).Assembly.GetExportedTypes(),
+        ];
+        Type[] results =
+        [
+            .. exported
+                .SelectMany(type => type.GetMethods())
+                .Select(method => method.ReturnType)
+                .Where(type => type.IsGenericType)
+                .SelectMany(Parts)
+                .Intersect(exported)
+                .Where(type =>
+                    !type.IsAbstract
+                    && !type.IsAssignableTo(typeof(Exception))
+                    && !type.IsAssignableTo(typeof(IAsyncDisposable))
+                    && !type.IsAssignableTo(typeof(IDisposable))
+                ),
+        ];
+
+        Assert.That(results, Does.Contain(typeof(WatchBatch)).And.Contain(typeof(LoomBackupReport)));
+        Assert.That(results.Except(Types), Is.Empty);
+
+        static IEnumerable<Type> Parts(Type type) => [type, .. type.GenericTypeArguments.SelectMany(Parts)];
+    }
+
     private static IEnumerable<Type> Enums => Types.Where(t => t.IsEnum);
 
     [TestCaseSource(nameof(Enums))]

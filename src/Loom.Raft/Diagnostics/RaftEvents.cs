@@ -1,0 +1,60 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Raft.Diagnostics;
+
+/// <summary>The log events of the consensus layer (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+internal static class RaftEvents
+{
+    public static readonly EventId AddressTaken = new(2001, nameof(AddressTaken));
+    public static readonly EventId PeerRefused = new(2002, nameof(PeerRefused));
+    public static readonly EventId SlowApply = new(2003, nameof(SlowApply));
+    public static readonly EventId HandOverFailed = new(2004, nameof(HandOverFailed));
+    public static readonly EventId CloseFailed = new(2005, nameof(CloseFailed));
+    public static readonly EventId LeadershipMoves = new(2006, nameof(LeadershipMoves));
+    public static readonly EventId MemberLeaves = new(2007, nameof(MemberLeaves));
+    public static readonly EventId MemberFailed = new(2008, nameof(MemberFailed));
+    public static readonly EventId PeerMemoryDamaged = new(2009, nameof(PeerMemoryDamaged));
+    public static readonly EventId DatacenterDiffers = new(2010, nameof(DatacenterDiffers));
+    public static readonly EventId Forming = new(2011, nameof(Forming));
+    public static readonly EventId DirectoryDamaged = new(2012, nameof(DirectoryDamaged));
+    public static readonly EventId DirectoryPutAside = new(2013, nameof(DirectoryPutAside));
+    public static readonly EventId ClusterFormed = new(2014, nameof(ClusterFormed));
+    public static readonly EventId JoinsCluster = new(2015, nameof(JoinsCluster));
+    public static readonly EventId PeerLostData = new(2016, nameof(PeerLostData));
+    public static readonly EventId PeerMemoryNotWritten = new(2017, nameof(PeerMemoryNotWritten));
+    public static readonly EventId MembershipProposed = new(2018, nameof(MembershipProposed));
+    public static readonly EventId ThreadDidNotEnd = new(2019, nameof(ThreadDidNotEnd));
+    public static readonly EventId LastCheckpointUnfinished = new(2020, nameof(LastCheckpointUnfinished));
+    public static readonly EventId LastEntriesNotWritten = new(2021, nameof(LastEntriesNotWritten));
+    public static readonly EventId LoopDidNotEnd = new(2022, nameof(LoopDidNotEnd));
+    public static readonly EventId LoopEndedLate = new(2023, nameof(LoopEndedLate));
+    public static readonly EventId LeaderDiskHangs = new(2024, nameof(LeaderDiskHangs));
+    public static readonly EventId RiskAccepted = new(2025, nameof(RiskAccepted));
+    public static readonly EventId SnapshotDiscarded = new(2026, nameof(SnapshotDiscarded));
+    public static readonly EventId PausedForSpace = new(2027, nameof(PausedForSpace));
+    public static readonly EventId ResumedWithSpace = new(2028, nameof(ResumedWithSpace));
+    public static readonly EventId DataDiffers = new(2029, nameof(DataDiffers));
+    public static readonly EventId LoopStalled = new(2030, nameof(LoopStalled));
+    public static readonly EventId StateReplaced = new(2031, nameof(StateReplaced));
+    public static readonly EventId StateNeeded = new(2032, nameof(StateNeeded));
+    public static readonly EventId SnapshotRefused = new(2033, nameof(SnapshotRefused));
+    public static readonly EventId SnapshotOffered = new(2034, nameof(SnapshotOffered));
+    public static readonly EventId SnapshotDamaged = new(2035, nameof(SnapshotDamaged));
+    public static readonly EventId SnapshotIntakeFailed = new(2036, nameof(SnapshotIntakeFailed));
+    public static readonly EventId SnapshotSourceGivenUp = new(2037, nameof(SnapshotSourceGivenUp));
+    public static readonly EventId SnapshotResumed = new(2038, nameof(SnapshotResumed));
+    public static readonly EventId SnapshotReceived = new(2039, nameof(SnapshotReceived));
+    public static readonly EventId SnapshotConnectionEnded = new(2040, nameof(SnapshotConnectionEnded));
+    public static readonly EventId SnapshotSending = new(2041, nameof(SnapshotSending));
+    public static readonly EventId SnapshotReadFailed = new(2042, nameof(SnapshotReadFailed));
+    public static readonly EventId SnapshotSent = new(2043, nameof(SnapshotSent));
+    public static readonly EventId MessageTooLarge = new(2044, nameof(MessageTooLarge));
+    public static readonly EventId PeerEnded = new(2045, nameof(PeerEnded));
+    public static readonly EventId ListenWarning = new(2046, nameof(ListenWarning));
+    public static readonly EventId AcceptFailed = new(2047, nameof(AcceptFailed));
+    public static readonly EventId ConnectionEnded = new(2048, nameof(ConnectionEnded));
+    public static readonly EventId BadMessage = new(2049, nameof(BadMessage));
+    public static readonly EventId LaneEnded = new(2050, nameof(LaneEnded));
+    public static readonly EventId ConnectionRefused = new(2051, nameof(ConnectionRefused));
+    public static readonly EventId PeerUnreachable = new(2052, nameof(PeerUnreachable));
+}

@@ -1,0 +1,44 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Diagnostics;
+
+/// <summary>The log events of the store (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+internal static class StoreEvents
+{
+    public static readonly EventId TrimmingFailed = new(3001, nameof(TrimmingFailed));
+    public static readonly EventId LeaseExpiryRetried = new(3002, nameof(LeaseExpiryRetried));
+    public static readonly EventId HistoryDroppedForQuota = new(3003, nameof(HistoryDroppedForQuota));
+    public static readonly EventId HistoryNotDropped = new(3004, nameof(HistoryNotDropped));
+    public static readonly EventId DutiesFailed = new(3005, nameof(DutiesFailed));
+    public static readonly EventId LeaderDiskLow = new(3006, nameof(LeaderDiskLow));
+    public static readonly EventId NoMajorityAgrees = new(3007, nameof(NoMajorityAgrees));
+    public static readonly EventId Compacted = new(3008, nameof(Compacted));
+    public static readonly EventId DutyRetried = new(3009, nameof(DutyRetried));
+    public static readonly EventId PutsAccepted = new(3010, nameof(PutsAccepted));
+    public static readonly EventId PutsRefused = new(3011, nameof(PutsRefused));
+    public static readonly EventId AlarmRaised = new(3012, nameof(AlarmRaised));
+    public static readonly EventId AlarmOver = new(3013, nameof(AlarmOver));
+    public static readonly EventId TokenUseRetried = new(3014, nameof(TokenUseRetried));
+    public static readonly EventId DirectoryWatched = new(3015, nameof(DirectoryWatched));
+    public static readonly EventId ConfigurationComplete = new(3016, nameof(ConfigurationComplete));
+    public static readonly EventId ConfigurationAwaited = new(3017, nameof(ConfigurationAwaited));
+    public static readonly EventId CampaignFailed = new(3018, nameof(CampaignFailed));
+    public static readonly EventId ServiceLeads = new(3019, nameof(ServiceLeads));
+    public static readonly EventId ServiceLeadEnded = new(3020, nameof(ServiceLeadEnded));
+    public static readonly EventId ServiceFailed = new(3021, nameof(ServiceFailed));
+    public static readonly EventId ServiceDisposeFailed = new(3022, nameof(ServiceDisposeFailed));
+    public static readonly EventId ServiceOutlivesLead = new(3023, nameof(ServiceOutlivesLead));
+    public static readonly EventId ServiceGivesWay = new(3024, nameof(ServiceGivesWay));
+    public static readonly EventId QueueNotFollowed = new(3025, nameof(QueueNotFollowed));
+    public static readonly EventId ClaimLost = new(3026, nameof(ClaimLost));
+    public static readonly EventId LockLost = new(3027, nameof(LockLost));
+    public static readonly EventId MembersDiffer = new(3028, nameof(MembersDiffer));
+    public static readonly EventId GoalDiffers = new(3029, nameof(GoalDiffers));
+    public static readonly EventId UnknownDatacenter = new(3030, nameof(UnknownDatacenter));
+    public static readonly EventId RecordStoreFailed = new(3031, nameof(RecordStoreFailed));
+    public static readonly EventId InstalledStateDamaged = new(3032, nameof(InstalledStateDamaged));
+    public static readonly EventId CheckpointDamaged = new(3033, nameof(CheckpointDamaged));
+    public static readonly EventId RecordsRebuilt = new(3034, nameof(RecordsRebuilt));
+    public static readonly EventId RecordsDamaged = new(3035, nameof(RecordsDamaged));
+    public static readonly EventId WatchesFailed = new(3036, nameof(WatchesFailed));
+}

@@ -1,0 +1,14 @@
+// Loom.Server compiles this file, too, and has the namespace already.
+#pragma warning disable IDE0005
+using Microsoft.Extensions.Logging;
+#pragma warning restore IDE0005
+
+namespace Loom.Shared;
+
+/// <summary>The log events of TLS files (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+internal static class TlsEvents
+{
+    public static readonly EventId CaRenewed = new(4001, nameof(CaRenewed));
+    public static readonly EventId CertificateRenewed = new(4002, nameof(CertificateRenewed));
+    public static readonly EventId RenewalRefused = new(4003, nameof(RenewalRefused));
+}

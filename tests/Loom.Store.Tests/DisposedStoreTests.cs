@@ -1,0 +1,88 @@
+using System.Buffers;
+using Loom.TestSupport;
+using Microsoft.Extensions.Time.Testing;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests;
+
+/// <summary>Goal: a store that was disposed of says so as every .NET object does, and what lived on it ends quietly.</summary>
+internal sealed class DisposedStoreTests
+{
+    private static readonly byte[] Key = "a"u8.ToArray();
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private static readonly Dictionary<string, Func<ILoomStore, Task>> Calls = new()
+    {
+        ["get"] = store => Task.FromResult(store.Get(Key)),
+        ["try get"] = store => Task.FromResult(store.TryGet(Key, new ArrayBufferWriter<byte>(), out _)),
+        ["range"] = store => Task.FromResult(store.Range(new RangeQuery(KeyRange.All))),
+        ["linearizable get"] = store => store.GetAsync(Key, ReadConsistency.Linearizable).AsTask(),
+        ["barrier"] = store => store.ReadBarrierAsync().AsTask(),
+        ["put"] = store => store.PutAsync(Key, Key).AsTask(),
+        ["delete"] = store => store.DeleteAsync(KeyRange.All).AsTask(),
+        ["reading transaction"] = store => store.TransactAsync(t => t.Get(Key)).AsTask(),
+        ["watch"] = store => Task.FromResult(store.WatchAsync(KeyRange.All)),
+        ["watches"] = store => Task.FromResult(store.OpenWatches()),
+        ["compact"] = store => store.CompactAsync(new Revision(1)).AsTask(),
+        ["hash"] = store => store.HashAsync().AsTask(),
+        ["backup"] = store => store.OpenBackupAsync().AsTask(),
+        ["transfer"] = store => store.TransferLeadershipAsync().AsTask(),
+        ["grant"] = store => store.Leases.GrantAsync(Patience).AsTask(),
+        ["renew"] = store => store.Leases.KeepAliveAsync(1).AsTask(),
+        ["role"] = store => store.Auth.AddRoleAsync("team").AsTask(),
+        ["member"] = store => store.Cluster.RemoveAsync(7).AsTask(),
+        ["lock"] = store => new LoomLock(store, "jobs").AcquireAsync().AsTask(),
+    };
+
+    [Test]
+    public async Task The_store_throws_ObjectDisposedException_and_a_view_says_that_the_member_has_stopped()
+    {
+        LoomStore store = ImmediateNode.OpenStore();
+        ILoomStore view = store.As(LoomIdentity.Anonymous);
+        await store.DisposeAsync();
+
+        foreach ((string name, Func<ILoomStore, Task> call) in Calls)
+        {
+            await Assert.ThatAsync(() => call(store), Throws.InstanceOf<ObjectDisposedException>(), name);
+            await Assert.ThatAsync(
+                () => call(view),
+                Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Stopped),
+                name
+            );
+        }
+
+        Assert.That(store.Status.Raft.Role, Is.EqualTo(Raft.NodeRole.Stopped));
+    }
+
+    [Test]
+    public async Task A_lock_that_outlives_its_store_is_lost_and_is_released_without_an_error()
+    {
+        LoomStore store = ImmediateNode.OpenStore();
+        LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
+
+        await store.DisposeAsync();
+
+        await Assert.ThatAsync(() => Task.Delay(Patience, hold.Lost), Throws.InstanceOf<OperationCanceledException>());
+        await hold.DisposeAsync();
+    }
+
+    [Test]
+    public async Task A_renewal_on_a_store_that_was_disposed_of_loses_the_lease()
+    {
+        LoomStore store = ImmediateNode.OpenStore();
+        FakeTimeProvider time = new();
+        await using Store.Locks.RenewedLease lease = await Store.Locks.RenewedLease.GrantAsync(
+            store,
+            Patience,
+            time,
+            default
+        );
+        await store.DisposeAsync();
+
+        // Time for one renewal, and too little for the lease to end by itself.
+        time.Advance(Patience / 2);
+
+        await Assert.ThatAsync(() => Task.Delay(Patience, lease.Lost), Throws.InstanceOf<OperationCanceledException>());
+        Assert.That(lease.Reason, Does.Contain("disposed of"));
+    }
+}
