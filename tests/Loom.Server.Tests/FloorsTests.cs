@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Server.Errors;
 using Loom.Store;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 
 namespace Loom.Server.Tests;
 
@@ -13,6 +14,7 @@ public sealed class FloorsTests
     [
         ("Loom.Raft", typeof(RaftNode).Assembly),
         ("Loom.Store", typeof(LoomStore).Assembly),
+        ("Loom.AspNetCore", typeof(LoomEndpointRouteBuilderExtensions).Assembly),
         ("Loom.Server", typeof(ExitCode).Assembly),
     ];
 

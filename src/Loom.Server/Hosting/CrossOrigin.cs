@@ -50,7 +50,7 @@ internal sealed class CrossOrigin(ServeSettings settings)
             anyOrigin ? Any
             : settings.Cors.Contains(origin, StringComparer.Ordinal) ? origin
             : null;
-        if (allowed is null && IsOfPage(context.Request, origin))
+        if (allowed is null && BrowserPage.HasSent(context.Request, origin))
         {
             return RefuseAsync(
                 context,
@@ -69,19 +69,6 @@ internal sealed class CrossOrigin(ServeSettings settings)
 
         return HttpMethods.IsOptions(context.Request.Method) ? Task.CompletedTask : next(context);
     }
-
-    /// <summary>
-    /// Every request of a page that can change something names its origin. A browser that hides it still says whether
-    /// the request came from another site. What is left are links and pictures, which only read, and whose answer no
-    /// page sees.
-    /// </summary>
-    private static bool IsOfPage(HttpRequest request, string origin) =>
-        origin.Length > 0
-        || (
-            !HttpMethods.IsGet(request.Method)
-            && !HttpMethods.IsHead(request.Method)
-            && request.Headers["Sec-Fetch-Site"].ToString() is "cross-site" or "same-site"
-        );
 
     private static Task RefuseAsync(HttpContext context, HttpStatusCode status, string text)
     {

@@ -86,9 +86,12 @@ internal sealed class NodeServer : IAsyncDisposable
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromMilliseconds(1500));
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         ILoomStore? store = null;
-        builder.Services.AddNode(settings, () =>
-            store ?? throw new InvalidOperationException("The store is not open.")
-        );
+        ApiSettings api = new(settings.Store.Name, settings.Store.ElectionTimeout, settings.Limits)
+        {
+            SignedTokens = settings.SignedTokens,
+            ExtensiveMetrics = settings.ExtensiveMetrics,
+        };
+        builder.Services.AddApi(api, () => store ?? throw new InvalidOperationException("The store is not open."));
         builder.WebHost.UseKestrelCore();
         builder.Services.AddSingleton(services => new ClientConnections(
             ConnectionBudget.OfProcess(),
@@ -123,9 +126,14 @@ internal sealed class NodeServer : IAsyncDisposable
         application.Use(next => context => bodies.RunAsync(context, next));
         try
         {
-            application.MapNode();
+            application.MapGrpcApi();
             store = await opening.ConfigureAwait(false);
-            MapHttp(application, store, settings, bodies, room);
+            application.MapHttpApi(
+                store,
+                bodies,
+                settings.EnableGateway ? new JsonGateway(settings.Limits, room) : null
+            );
+            application.Services.GetRequiredService<NodeMetrics>().Start();
             await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
             return new NodeServer(application);
         }
@@ -188,32 +196,6 @@ internal sealed class NodeServer : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => application.DisposeAsync();
-
-    /// <summary>What is served beside gRPC.</summary>
-    private static void MapHttp(
-        WebApplication application,
-        ILoomStore store,
-        ServeSettings settings,
-        CallBodies bodies,
-        RequestRoom room
-    )
-    {
-        HealthProbe health = application.Services.GetRequiredService<HealthProbe>();
-        application.MapHealth(health);
-        application.Services.GetRequiredService<NodeMetrics>().Map(application);
-        application.MapBalancer(new BalancerProbe(store, health));
-        Endpoint[] served =
-        [
-            .. ((IEndpointRouteBuilder)application).DataSources.SelectMany(source => source.Endpoints),
-        ];
-        bodies.Bind(served, GrpcServices.All);
-        if (settings.EnableGateway)
-        {
-            JsonGateway gateway = new(settings.Limits, room);
-            gateway.Map(application);
-            gateway.Bind(served);
-        }
-    }
 
     private static async Task ListenAsync(
         WebApplication application,

@@ -53,7 +53,7 @@ public sealed partial class PagesTests
     }
 
     private static string Place(string name) =>
-        name.Split('/')[0] is "Raft" or "Store" or "Server" ? "Loom." + name : "/" + name;
+        name.Split('/')[0] is "Raft" or "Store" or "AspNetCore" or "Server" ? "Loom." + name : "/" + name;
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(TestRun.Repository, file));
 

@@ -17,15 +17,17 @@ internal sealed class NodeMetrics : IAsyncDisposable
     private readonly CallMetrics calls;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource closing = new();
-    private readonly Task sampling;
+    private Task sampling = Task.CompletedTask;
 
     public NodeMetrics(ILoomStore store, string member, CallMetrics calls)
     {
         this.calls = calls;
         readings = new MeterReadings(member);
         etcd = new EtcdMetrics(store, readings);
-        sampling = SampleAsync(closing.Token);
     }
+
+    /// <summary>Begins to sample. To be called once, when the store is open.</summary>
+    public void Start() => sampling = SampleAsync(closing.Token);
 
     public void Map(IEndpointRouteBuilder routes) =>
         HealthEndpoints.Map(routes, "/metrics", context =>

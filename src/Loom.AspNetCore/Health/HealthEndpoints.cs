@@ -27,6 +27,11 @@ internal static class HealthEndpoints
             )
         );
         Map(routes, "/health", context => HealthAsync(context, probe));
+        routes.MapLiveAndReady(probe);
+    }
+
+    public static void MapLiveAndReady(this IEndpointRouteBuilder routes, HealthProbe probe)
+    {
         MapChecks(routes, "/livez", LiveChecks, probe);
         MapChecks(routes, "/readyz", ReadyChecks, probe);
     }

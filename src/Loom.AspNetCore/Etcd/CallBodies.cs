@@ -34,9 +34,15 @@ internal sealed class CallBodies(RequestRoom room, EtcdLimits limits)
             );
     }
 
-    public Task RunAsync(HttpContext context, RequestDelegate next)
+    public Task RunAsync(HttpContext context, RequestDelegate next) =>
+        RunAsync(context, context.Request.Path.Value ?? "", next);
+
+    /// <param name="context">The request.</param>
+    /// <param name="method">The path of a gRPC method, as its service names it. Other requests pass as they are.</param>
+    /// <param name="next">Serves the request.</param>
+    public Task RunAsync(HttpContext context, string method, RequestDelegate next)
     {
-        if (!shapes.TryGetValue(context.Request.Path.Value ?? "", out MessageShape? shape))
+        if (!shapes.TryGetValue(method, out MessageShape? shape))
         {
             return next(context);
         }

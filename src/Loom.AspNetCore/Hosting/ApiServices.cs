@@ -1,7 +1,7 @@
 using Grpc.Reflection;
-using Loom.Server.Configuration;
 using Loom.Server.Counting;
 using Loom.Server.Etcd;
+using Loom.Server.Etcd.Gateway;
 using Loom.Server.Health;
 using Loom.Server.Metrics;
 using Loom.Store;
@@ -9,17 +9,17 @@ using Loom.Store;
 namespace Loom.Server.Hosting;
 
 /// <summary>
-/// The gRPC services of a node, and what they share. All are singletons: they hold no state of a call, and gRPC would
-/// make one for each call otherwise.
+/// The gRPC services of a member, and what they share, for the node and for <c>MapLoom</c>. All are singletons: they hold
+/// no state of a call, and gRPC would make one for each call otherwise.
 /// </summary>
-internal static class NodeServices
+internal static class ApiServices
 {
     /// <param name="services">The host's.</param>
-    /// <param name="settings">The node's.</param>
+    /// <param name="settings">The member's.</param>
     /// <param name="store">
     /// Called once the store is open. The store is no service itself: the host would dispose of it.
     /// </param>
-    public static void AddNode(this IServiceCollection services, ServeSettings settings, Func<ILoomStore> store)
+    public static void AddApi(this IServiceCollection services, ApiSettings settings, Func<ILoomStore> store)
     {
         CallMetrics calls = new(settings.ExtensiveMetrics);
         services.AddSingleton(calls);
@@ -33,8 +33,8 @@ internal static class NodeServices
 
         services.AddSingleton(_ => new HealthProbe(store()));
         services.AddSingleton(_ => new HeaderSource(store()));
-        services.AddSingleton(_ => new FormationGate(store(), settings.Store.ElectionTimeout));
-        services.AddSingleton(_ => new NodeMetrics(store(), settings.Store.Name, calls));
+        services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout));
+        services.AddSingleton(_ => new NodeMetrics(store(), settings.Name, calls));
         services.AddSingleton(_ => new Callers(store(), settings.SignedTokens));
         services.AddSingleton<EtcdCalls>();
         services.AddSingleton<LeaderLoss>();
@@ -63,7 +63,7 @@ internal static class NodeServices
     }
 
     /// <summary>Needs no store yet: a service is made for its first call.</summary>
-    public static void MapNode(this IEndpointRouteBuilder routes)
+    public static void MapGrpcApi(this IEndpointRouteBuilder routes)
     {
         routes.MapGrpcService<KvService>();
         routes.MapGrpcService<WatchService>();
@@ -77,5 +77,27 @@ internal static class NodeServices
         routes.MapGrpcService<GrpcHealthService>();
         routes.MapGrpcService<ReflectionServiceImpl>();
         routes.MapGrpcService<ReflectionV1ServiceImpl>();
+    }
+
+    /// <summary>What is served beside gRPC. To be called after <see cref="MapGrpcApi"/>.</summary>
+    /// <param name="routes">With the services of <see cref="AddApi"/>.</param>
+    /// <param name="store">What is served.</param>
+    /// <param name="bodies">Learns here which methods there are.</param>
+    /// <param name="gateway">Null: there is no JSON gateway.</param>
+    public static void MapHttpApi(
+        this IEndpointRouteBuilder routes,
+        ILoomStore store,
+        CallBodies bodies,
+        JsonGateway? gateway
+    )
+    {
+        HealthProbe health = routes.ServiceProvider.GetRequiredService<HealthProbe>();
+        routes.MapHealth(health);
+        routes.ServiceProvider.GetRequiredService<NodeMetrics>().Map(routes);
+        routes.MapBalancer(new BalancerProbe(store, health));
+        Endpoint[] served = [.. routes.DataSources.SelectMany(source => source.Endpoints)];
+        bodies.Bind(served, GrpcServices.All);
+        gateway?.Map(routes);
+        gateway?.Bind(served);
     }
 }

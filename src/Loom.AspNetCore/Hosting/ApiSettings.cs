@@ -1,0 +1,17 @@
+using Loom.Server.Etcd;
+using Loom.Server.Etcd.Tokens;
+
+namespace Loom.Server.Hosting;
+
+/// <summary>What the API needs to know of its member.</summary>
+/// <param name="Name">The member's, by which its meters are found.</param>
+/// <param name="ElectionTimeout">The member's.</param>
+/// <param name="Limits">Of requests and answers.</param>
+internal sealed record ApiSettings(string Name, TimeSpan ElectionTimeout, EtcdLimits Limits)
+{
+    /// <summary>Null: tokens are those of the store.</summary>
+    public SignedTokens? SignedTokens { get; init; }
+
+    /// <summary>Each gRPC method has a histogram of its times.</summary>
+    public bool ExtensiveMetrics { get; init; }
+}

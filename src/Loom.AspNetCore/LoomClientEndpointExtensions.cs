@@ -1,0 +1,35 @@
+using Loom.AspNetCore.Mapping;
+using Loom.Store;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Configuration;
+
+#pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Gives an embedded store an address for <c>loom</c>, <c>etcdctl</c> and other clients.</summary>
+public static class LoomClientEndpointExtensions
+{
+    /// <summary>
+    /// Chooses the endpoint of Kestrel on which <c>MapLoom</c> serves this store. It takes gRPC and HTTP/1.1 on one
+    /// port, with or without TLS. Its address is the setting <c>Kestrel:Endpoints:NAME:Url</c>; without that setting the
+    /// host does not start. The member advertises the address, unless <see cref="LoomOptions.AdvertiseClientUrls"/> is set.
+    /// </summary>
+    /// <param name="loom">What <c>AddLoom</c> or <c>AddKeyedLoom</c> returned.</param>
+    /// <param name="endpointName">The name of the endpoint in Kestrel's configuration.</param>
+    /// <exception cref="InvalidOperationException">The store has an endpoint already, or the endpoint has a store.</exception>
+    public static LoomBuilder AddClientEndpoint(this LoomBuilder loom, string endpointName = "Loom")
+    {
+        ArgumentNullException.ThrowIfNull(loom);
+        ArgumentException.ThrowIfNullOrWhiteSpace(endpointName);
+        ClientEndpoint endpoint = new(endpointName, loom.Name);
+        endpoint.RequireOwn(loom.Services);
+        loom.Services.AddSingleton(endpoint);
+        loom.Services.AddOptions<LoomOptions>(endpoint.Key).PostConfigure<IConfiguration>(endpoint.Advertise);
+
+        // After the application's own settings, which may replace the loader of endpoints.
+        loom.Services.AddOptions<KestrelServerOptions>().PostConfigure<IConfiguration>(endpoint.Configure);
+        loom.Services.AddKeyedSingleton(endpoint.Key, (provider, _) => new HostedApi(provider, endpoint));
+        loom.Services.AddSingleton<IHostedService>(provider => new EndpointService(provider, endpoint));
+        return loom;
+    }
+}

@@ -1,0 +1,52 @@
+using Loom.AspNetCore.Mapping;
+using Loom.Server.Health;
+using Loom.Store;
+
+#pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
+namespace Microsoft.AspNetCore.Builder;
+
+/// <summary>Serves an embedded store from the application's own server.</summary>
+public static class LoomEndpointRouteBuilderExtensions
+{
+    /// <summary>
+    /// Serves what a node serves: etcd's API as gRPC and JSON, the status for <c>loom</c>, <c>/metrics</c> and the probes.
+    /// The routes exist only on connections to the endpoint of <c>AddClientEndpoint</c>, where they come before the
+    /// application's. Until the store has users, every caller there can read and change all keys.
+    /// </summary>
+    /// <param name="routes">The application. Clients of gRPC cannot use a group with a prefix.</param>
+    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>. Null for the store of <c>AddLoom</c>.</param>
+    /// <returns>Takes conventions for all these routes, such as <c>RequireAuthorization</c>.</returns>
+    /// <exception cref="InvalidOperationException">There is no such store, or it has no client endpoint.</exception>
+    public static IEndpointConventionBuilder MapLoom(this IEndpointRouteBuilder routes, string? storeName = null)
+    {
+        ArgumentNullException.ThrowIfNull(routes);
+        _ = Stores.Find(routes.ServiceProvider, storeName);
+        HostedApi api = routes.ServiceProvider.GetKeyedService<HostedApi>(Stores.KeyOf(storeName))
+            ?? throw new InvalidOperationException(
+                "MapLoom serves a store only on an endpoint of its own, and this store has none. "
+                    + $"Write builder.Services.{Stores.CallOf(storeName)}.AddClientEndpoint(). For probes alone, call MapLoomProbes."
+            );
+        return api.Map(routes);
+    }
+
+    /// <summary>
+    /// Serves <c>/livez</c>, <c>/readyz</c>, <c>/lb/read</c>, <c>/lb/write</c> and <c>/lb/leader</c> on all endpoints.
+    /// Each answers 200 or 503. The answers name members and datacenters, and no keys. All but <c>/livez</c> answer 503
+    /// from the moment that the host begins to stop.
+    /// </summary>
+    /// <param name="routes">The application, or a group with a prefix.</param>
+    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>. Null for the store of <c>AddLoom</c>.</param>
+    /// <returns>Takes conventions for all these routes, such as <c>AllowAnonymous</c>.</returns>
+    /// <exception cref="InvalidOperationException">There is no such store.</exception>
+    public static IEndpointConventionBuilder MapLoomProbes(this IEndpointRouteBuilder routes, string? storeName = null)
+    {
+        ArgumentNullException.ThrowIfNull(routes);
+        ILoomStore store = Stores.Find(routes.ServiceProvider, storeName);
+        HealthProbe health = new(store);
+        Stores.EndReadinessWithHost(routes.ServiceProvider, health);
+        RouteGroupBuilder group = routes.MapGroup("");
+        group.MapLiveAndReady(health);
+        group.MapBalancer(new BalancerProbe(store, health));
+        return group;
+    }
+}

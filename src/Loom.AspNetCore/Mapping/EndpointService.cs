@@ -1,0 +1,78 @@
+using Loom.Server.Errors;
+using Loom.Store;
+using Microsoft.AspNetCore.Authorization;
+
+namespace Loom.AspNetCore.Mapping;
+
+/// <summary>Starts the API of a store when the server listens, and warns once if it serves any caller.</summary>
+internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endpoint) : BackgroundService
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    private readonly TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        HostedApi api = host.GetRequiredKeyedService<HostedApi>(endpoint.Key);
+        host.GetRequiredService<IHostApplicationLifetime>()
+            .ApplicationStarted.Register(() =>
+            {
+                api.Start();
+                started.SetResult();
+            });
+        return base.StartAsync(cancellationToken);
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        try
+        {
+            await started.Task.WaitAsync(stoppingToken).ConfigureAwait(false);
+            if (endpoint.TakesStrangers && HasOpenRoute() && !await HasUsersAsync(stoppingToken).ConfigureAwait(false))
+            {
+                host.GetRequiredService<ILoggerFactory>()
+                    .CreateLogger("Loom.Server.Port")
+                    .LogWarning(
+                        NodeEvents.EndpointOpen,
+                        "Any program that reaches {Url} can read and change all keys. Add users (etcdctl user add root, then etcdctl auth enable). "
+                            + "Or require client certificates, or call MapLoom().RequireAuthorization(), or listen on 127.0.0.1 only",
+                        endpoint.BoundUrl
+                    );
+            }
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
+        {
+            // The host stops before its cluster is ready.
+        }
+    }
+
+    /// <summary>
+    /// Whether a route of the store is mapped that asks nothing of its callers. A fallback policy does not count: a route
+    /// may pass it by, and this cannot be seen here.
+    /// </summary>
+    private bool HasOpenRoute() =>
+        host.GetRequiredService<EndpointDataSource>()
+            .Endpoints.Select(route => route.Metadata)
+            .Where(route => route.GetMetadata<ClientEndpoint>() == endpoint)
+            .Any(route =>
+                route.GetMetadata<IAllowAnonymous>() is not null || route.GetMetadata<IAuthorizeData>() is null
+            );
+
+    /// <summary>Only a cluster with a leader can tell, so this asks until there is one or the host stops.</summary>
+    private async Task<bool> HasUsersAsync(CancellationToken stop)
+    {
+        ILoomStore store = Stores.Find(host, endpoint.StoreName);
+        while (true)
+        {
+            try
+            {
+                await store.ReadBarrierAsync(stop).ConfigureAwait(false);
+                return (await store.Auth.StatusAsync(stop).ConfigureAwait(false)).IsEnabled;
+            }
+            catch (LoomException)
+            {
+                await Task.Delay(Pause, stop).ConfigureAwait(false);
+            }
+        }
+    }
+}

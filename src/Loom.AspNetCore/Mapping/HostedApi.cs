@@ -1,0 +1,139 @@
+using Grpc.AspNetCore.Server;
+using Loom.Server.Etcd;
+using Loom.Server.Etcd.Gateway;
+using Loom.Server.Health;
+using Loom.Server.Hosting;
+using Loom.Server.Metrics;
+using Loom.Store;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing.Patterns;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Microsoft.Extensions.Options;
+
+namespace Loom.AspNetCore.Mapping;
+
+/// <summary>
+/// The API of one store inside an application. It has services and routes of its own, and the application gets only a
+/// plain route in front of each. So the gRPC options and interceptors of the one never reach the other.
+/// </summary>
+internal sealed class HostedApi : IAsyncDisposable
+{
+    private readonly ClientEndpoint endpoint;
+    private readonly ServiceProvider services;
+    private readonly SharedServices shared;
+    private readonly CallBodies bodies;
+    private readonly RouteEndpoint[] served;
+
+    public HostedApi(IServiceProvider host, ClientEndpoint endpoint)
+    {
+        this.endpoint = endpoint;
+        ILoomStore store = Stores.Find(host, endpoint.StoreName);
+        ApiSettings settings = SettingsOf(host.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(endpoint.Key));
+        services = CreateServices(host, settings, store);
+        shared = new SharedServices(services);
+        Stores.EndReadinessWithHost(host, services.GetRequiredService<HealthProbe>());
+
+        RequestRoom room = RequestRoom.For(settings.Limits);
+        bodies = new CallBodies(room, settings.Limits);
+        OwnRoutes routes = new(services);
+        routes.MapGrpcApi();
+        routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, room));
+        served = [.. routes.DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>()];
+    }
+
+    /// <summary>Each route has the <see cref="ClientEndpoint"/> as its constraint and among its metadata.</summary>
+    public IEndpointConventionBuilder Map(IEndpointRouteBuilder routes)
+    {
+        // First on its own endpoint: the application may have a /health too, or a route for every path.
+        // Without the application's timeout of requests: a watch lives for days.
+        RouteGroupBuilder group = routes.MapGroup("").WithOrder(-1).WithMetadata(endpoint);
+        group.DisableRequestTimeout();
+        foreach (RouteEndpoint inner in served)
+        {
+            RoutePattern pattern = RoutePatternFactory.Parse(
+                inner.RoutePattern.RawText!,
+                defaults: null,
+                parameterPolicies: new RouteValueDictionary { [nameof(ClientEndpoint)] = endpoint }
+            );
+            string method = inner.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.FullName ?? "";
+            group
+                .Map(pattern, context => ServeAsync(context, method, inner.RequestDelegate!))
+                .WithDisplayName("Loom " + pattern.RawText);
+        }
+
+        return group;
+    }
+
+    /// <summary>The store is open, and the server listens.</summary>
+    public void Start()
+    {
+        services.GetRequiredService<NodeAddresses>().Bound = endpoint.BoundUrl is { } url ? [url] : [];
+        services.GetRequiredService<NodeMetrics>().Start();
+    }
+
+    public ValueTask DisposeAsync() => services.DisposeAsync();
+
+    private static ApiSettings SettingsOf(LoomOptions options) =>
+        new(
+            options.Name,
+            options.ElectionTimeout,
+            new EtcdLimits
+            {
+                MaxTxnOperations = options.MaxTransactionOperations,
+                MaxRequestBytes = options.MaxRequestBytes,
+            }
+        );
+
+    private static ServiceProvider CreateServices(IServiceProvider host, ApiSettings settings, ILoomStore store)
+    {
+        // A container does not dispose of the instances that it is given.
+        ServiceCollection own = new();
+        own.AddSingleton<ILoggerFactory>(new CallLog(host.GetRequiredService<ILoggerFactory>()));
+        own.AddSingleton(host.GetRequiredService<IHostApplicationLifetime>());
+        own.AddLogging();
+        own.AddApi(settings, () => store);
+
+        // Its routes for unknown services would take the calls of the application's own.
+        own.Configure<GrpcServiceOptions>(grpc => grpc.IgnoreUnknownServices = true);
+        return own.BuildServiceProvider();
+    }
+
+    private async Task ServeAsync(HttpContext context, string method, RequestDelegate serve)
+    {
+        // A browser sends a POST to any address that a page names, with the user's cookies.
+        if (BrowserPage.HasSent(context.Request, context.Request.Headers.Origin.ToString()))
+        {
+            context.Response.StatusCode = StatusCodes.Status403Forbidden;
+            await context
+                .Response.WriteAsync("Pages in a browser may not call Loom's API. Call it from a server.\n")
+                .ConfigureAwait(false);
+            return;
+        }
+
+        // The body of a quiet watch stays open and silent. A request that has begun has a patience of its own.
+        if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } rate)
+        {
+            rate.MinDataRate = null;
+        }
+
+        IServiceProvidersFeature? ofApplication = context.Features.Get<IServiceProvidersFeature>();
+        context.Features.Set<IServiceProvidersFeature>(shared);
+        try
+        {
+            await bodies.RunAsync(context, method, serve).ConfigureAwait(false);
+        }
+        finally
+        {
+            context.Features.Set(ofApplication);
+        }
+    }
+
+    private sealed class OwnRoutes(IServiceProvider services) : IEndpointRouteBuilder
+    {
+        public IServiceProvider ServiceProvider => services;
+
+        public ICollection<EndpointDataSource> DataSources { get; } = [];
+
+        public IApplicationBuilder CreateApplicationBuilder() => new ApplicationBuilder(services);
+    }
+}
