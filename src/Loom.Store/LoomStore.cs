@@ -63,7 +63,10 @@ public sealed partial class LoomStore : ILoomStore
     public LoomStatus Status => Replica.Status;
 
     /// <inheritdoc/>
-    public TimeProvider Time => Volatile.Read(ref access)?.Replica.Time ?? TimeProvider.System;
+    public TimeProvider Time => Volatile.Read(ref access)?.Replica.Time ?? TimeBeforeOpen;
+
+    /// <summary>The clock that the replica will have: the services of a host may ask for it when they are made.</summary>
+    internal TimeProvider TimeBeforeOpen { get; set; } = TimeProvider.System;
 
     /// <summary>Whether there is a replica to call. Once open, a store stays so, also when it is closed.</summary>
     internal bool IsOpen => Volatile.Read(ref access) is not null;

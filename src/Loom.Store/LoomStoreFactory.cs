@@ -25,6 +25,11 @@ internal static class LoomStoreFactory
 
     public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
     {
+        if (options.TestReplica is StoreReplica lent)
+        {
+            return lent;
+        }
+
         LoomOptions copy = options.Copy();
         List<string> faults = copy.Faults();
         if (faults.Count > 0)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.IO.Compression;
 using System.Runtime.CompilerServices;
+using System.Xml.Linq;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -26,7 +27,7 @@ internal sealed class PackageTests
     {
         directory = Directory.CreateTempSubdirectory("loom-pack-").FullName;
         TestRun.RequireTime();
-        foreach (string package in (string[])["Loom.Raft", "Loom.Store"])
+        foreach (string package in (string[])["Loom.Raft", "Loom.Store", "Loom.Testing"])
         {
             await RunAsync(
                 Root(),
@@ -63,6 +64,25 @@ internal sealed class PackageTests
             .Single(text => text.Contains($"\"{hidden}\"", StringComparison.Ordinal));
         Assert.That(line, Does.Contain("include=\"Runtime,"), "its types are nobody's business");
         Assert.That(Directory.GetFiles(Path.Combine(directory, "feed"), package + ".*.snupkg"), Has.Length.EqualTo(1));
+    }
+
+    [Test]
+    public async Task The_package_for_tests_needs_the_same_version_of_the_store_and_no_test_framework()
+    {
+        using ZipArchive archive = await ZipFile.OpenReadAsync(
+            Directory.GetFiles(Path.Combine(directory, "feed"), "Loom.Testing.*.nupkg").Single()
+        );
+        XElement nuspec = XElement.Load(await archive.GetEntry("Loom.Testing.nuspec")!.OpenAsync());
+        string version = nuspec.Descendants().Single(element => element.Name.LocalName == "version").Value;
+        string[] needs =
+        [
+            .. nuspec
+                .Descendants()
+                .Where(element => element.Name.LocalName == "dependency")
+                .Select(element => $"{element.Attribute("id")?.Value} {element.Attribute("version")?.Value}"),
+        ];
+        Assert.That(needs, Is.SupersetOf(new[] { $"Loom.Raft [{version}]", $"Loom.Store [{version}]" }));
+        Assert.That(needs, Has.None.Match("(?i)nunit|xunit|mstest"));
     }
 
     /// <summary>

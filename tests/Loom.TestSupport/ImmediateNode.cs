@@ -8,6 +8,7 @@ using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
+using Loom.Testing.Records;
 
 namespace Loom.TestSupport;
 

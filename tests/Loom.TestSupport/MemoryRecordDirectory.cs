@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Mvcc;
+using Loom.Testing.Records;
 
 namespace Loom.TestSupport;
 
@@ -67,7 +68,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         }
 
         return origin.LogBase == 0 || origin.StartOver
-            ? new OpenedRecords(new MemoryRecordStore(this), null, 0)
+            ? new OpenedRecords(new MemoryRecordStore(Begin), null, 0)
             : throw new SnapshotNeededException(origin.LogBase, "no checkpoint is whole");
     }
 
@@ -113,7 +114,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
 
     private OpenedRecords Open(Kept kept, IRecordRebuild rebuild)
     {
-        MemoryRecordStore records = new(this);
+        MemoryRecordStore records = new(Begin);
         foreach ((RecordKey key, byte[] record) in kept.Records)
         {
             records.Append(key, record, kept.State.At.Index);
@@ -136,7 +137,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
 
     private sealed class Installation(MemoryRecordDirectory directory) : IRecordInstallation
     {
-        private readonly MemoryRecordStore records = new(directory);
+        private readonly MemoryRecordStore records = new(directory.Begin);
         private Kept? whole;
         private bool adopted;
 

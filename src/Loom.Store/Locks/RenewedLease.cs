@@ -25,6 +25,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private readonly ILoomStore store;
     private readonly TimeProvider time;
+    private readonly IClockBrake? brake;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource lost;
     private readonly CancellationTokenSource stop = new();
@@ -39,6 +40,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         this.store = store;
         this.time = BootTime.For(time);
+        brake = (time as IBrakedClock)?.Brake();
         Id = id;
         interval = Shorter(timeToLive, LongestTrust) / RenewalsPerLife;
         lost = new CancellationTokenSource(Timeout.InfiniteTimeSpan, this.time);
@@ -141,6 +143,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         await lost.CancelAsync().ConfigureAwait(false);
         await stop.CancelAsync().ConfigureAwait(false);
+        brake?.Dispose();
         await renewing.ConfigureAwait(false);
         using CancellationTokenSource limit = new(GivingBack);
         for (int tries = 0; tries < MaxRevokes; tries++)
@@ -168,6 +171,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private async ValueTask<TimeSpan> GrantAsync(TimeSpan timeToLive, CancellationToken cancellationToken)
     {
+        brake?.StopAfter(TimeSpan.Zero);
         try
         {
             return (await store.Leases.GrantAsync(timeToLive, Id, cancellationToken).ConfigureAwait(false)).TimeToLive;
@@ -176,6 +180,12 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             // Granted by an earlier try: no other caller draws this id.
             return timeToLive;
+        }
+        catch (LoomException) when (brake is not null)
+        {
+            // A member without a quorum must not hold up the test's clock between its tries.
+            brake.StopAfter(Timeout.InfiniteTimeSpan);
+            throw;
         }
     }
 
@@ -186,7 +196,9 @@ internal sealed class RenewedLease : IAsyncDisposable
             TimeSpan pause = interval;
             while (true)
             {
-                await Task.Delay(pause, time, stopped).ConfigureAwait(false);
+                Task pausing = Task.Delay(pause, time, stopped);
+                brake?.StopAfter(pause);
+                await pausing.ConfigureAwait(false);
 
                 // What its holder was told to be lost must not be kept alive behind its back (F2): others wait for it.
                 Lost.ThrowIfCancellationRequested();
@@ -194,6 +206,10 @@ internal sealed class RenewedLease : IAsyncDisposable
             }
         }
         catch (OperationCanceledException) { }
+        finally
+        {
+            brake?.Dispose();
+        }
     }
 
     /// <summary>

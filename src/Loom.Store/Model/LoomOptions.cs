@@ -208,6 +208,11 @@ public sealed class LoomOptions
     /// <summary>For tests: throws in place of a full disk.</summary>
     internal Action<long>? BeforeAllocateRecords { get; set; }
 
+    /// <summary>
+    /// For the package Loom.Testing: the replica that is used in place of one on a disk. Its type lies on a higher floor.
+    /// </summary>
+    internal IAsyncDisposable? TestReplica { get; set; }
+
     internal LoomOptions Copy() => (LoomOptions)MemberwiseClone();
 
     internal RaftNodeOptions ToRaft() =>

@@ -43,7 +43,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         this.node = node;
         this.metrics = metrics;
-        this.time = time ??= TimeProvider.System;
+        Time = this.time = time ??= TimeProvider.System;
         features = new FeatureGate(node, options.RequestTimeout, time);
         Machine = machine;
         Options = options;
@@ -69,15 +69,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>They stay as they were at the start.</summary>
     public LoomOptions Options { get; }
 
-    /// <summary>The clock of what is done by time.</summary>
-    public TimeProvider Time => time;
+    /// <summary>The clock by which callers renew their leases.</summary>
+    public TimeProvider Time { get; private set; }
 
     public LocalReads Reads { get; }
 
     public HashQueue Hashes { get; }
 
     /// <summary>Renewals of leases by all callers, on their way to the log.</summary>
-    public LeaseRenewals Renewals { get; }
+    public LeaseRenewals Renewals { get; private set; }
 
     /// <summary>Cluster time as well as this member can tell it, ns.</summary>
     public long ClusterTime => duties.ClusterTime;
@@ -121,7 +121,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Transfers leadership, drains and closes within five seconds.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref disposed, 1) != 0)
+        if (Interlocked.Exchange(ref disposed, 1) != 0 || isLent)
         {
             return;
         }

@@ -1,7 +1,7 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Platform;
 using Loom.Shared;
-using Loom.Simulation.Disk;
+using Loom.Testing.Disk;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;

@@ -1,6 +1,6 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
-using Loom.Simulation.Disk;
+using Loom.Testing.Disk;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.DataDirectory;

@@ -4,8 +4,8 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
-using Loom.Simulation.Disk;
 using Loom.Simulation.LogLevel;
+using Loom.Testing.Disk;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Log;

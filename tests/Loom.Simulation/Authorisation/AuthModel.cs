@@ -9,6 +9,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
+using Loom.Testing.Records;
 
 namespace Loom.Simulation.Authorisation;
 

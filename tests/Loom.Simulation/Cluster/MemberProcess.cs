@@ -5,8 +5,8 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
 using Loom.Shared;
-using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
+using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
 

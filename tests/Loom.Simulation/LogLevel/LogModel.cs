@@ -3,7 +3,7 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Shared;
-using Loom.Simulation.Disk;
+using Loom.Testing.Disk;
 
 namespace Loom.Simulation.LogLevel;
 

@@ -4,7 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
-using Loom.TestSupport;
+using Loom.Testing.Records;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;

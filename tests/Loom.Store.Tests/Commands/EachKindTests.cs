@@ -7,6 +7,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
 using Loom.Store.Watch;
+using Loom.Testing.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -2,6 +2,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
+using Loom.Testing.Records;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;

@@ -1,6 +1,7 @@
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
+using Loom.Testing.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -6,6 +6,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Store.State;
+using Loom.Testing.Records;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;

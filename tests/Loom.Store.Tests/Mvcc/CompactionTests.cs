@@ -1,5 +1,5 @@
 using Loom.Store.Mvcc;
-using Loom.TestSupport;
+using Loom.Testing.Records;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;

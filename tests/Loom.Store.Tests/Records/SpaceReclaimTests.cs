@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
-using Loom.TestSupport;
+using Loom.Testing.Records;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Records;

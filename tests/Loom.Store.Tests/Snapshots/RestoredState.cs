@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Snapshots;
-using Loom.TestSupport;
+using Loom.Testing.Records;
 
 namespace Loom.Store.Tests.Snapshots;
 

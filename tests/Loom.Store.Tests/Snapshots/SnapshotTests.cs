@@ -7,7 +7,7 @@ using Loom.Store.Reads;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
 using Loom.Store.Watch;
-using Loom.TestSupport;
+using Loom.Testing.Records;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Snapshots;

@@ -8,7 +8,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.Rules;
 using Loom.Store.State;
-using Loom.TestSupport;
+using Loom.Testing.Records;
 
 namespace Loom.Store.Tests.Transcripts;
 

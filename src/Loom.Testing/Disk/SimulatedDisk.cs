@@ -1,7 +1,9 @@
 using Loom.Raft.Platform;
+#pragma warning disable IDE0005 // The test projects that compile this file need it; the package has SharedTypes.cs.
 using Loom.Shared;
+#pragma warning restore IDE0005
 
-namespace Loom.Simulation.Disk;
+namespace Loom.Testing.Disk;
 
 /// <summary>What the disk was asked to do; the argument of <see cref="SimulatedDisk.Fault"/>.</summary>
 internal enum DiskOperation

@@ -1,13 +1,15 @@
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
-namespace Loom.TestSupport;
+namespace Loom.Testing.Records;
 
 /// <summary>
-/// The twin of the FASTER store for the simulator and for tests: same contract, nothing on a disk. What survives it is
-/// in its directory, if it has one.
+/// The twin of the FASTER store for the simulator and for tests: same contract, nothing on a disk.
 /// </summary>
-internal sealed class MemoryRecordStore(MemoryRecordDirectory? directory = null) : IRecordStore
+/// <param name="beginCheckpoint">Keeps what shall survive this store. Null: it takes no checkpoints.</param>
+internal sealed class MemoryRecordStore(
+    Func<MemoryRecordStore, StoredState, Action<Exception?>, bool>? beginCheckpoint = null
+) : IRecordStore
 {
     private readonly Lock gate = new();
     private readonly SortedDictionary<RecordKey, byte[]> records = [];
@@ -99,7 +101,7 @@ internal sealed class MemoryRecordStore(MemoryRecordDirectory? directory = null)
 
     /// <inheritdoc/>
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed) =>
-        directory?.Begin(this, state(), completed) ?? false;
+        beginCheckpoint?.Invoke(this, state(), completed) ?? false;
 
     /// <summary>All records as they are now, in revision order.</summary>
     internal KeyValuePair<RecordKey, byte[]>[] All()

@@ -1,0 +1,42 @@
+using Loom.Raft;
+using Loom.Raft.Log;
+using Loom.Testing.Disk;
+
+namespace Loom.Testing.Cluster;
+
+/// <summary>What outlives a crash of a member: the shipped log, on the simulator's disk.</summary>
+internal sealed class MemberDisk(Member member, Configuration initial)
+{
+    public const ulong ClusterId = 0x7E57;
+
+    private const string Directory = "raft";
+
+    // Small, because a restart reads a whole segment.
+    private static readonly DurableLogOptions Sizes = new()
+    {
+        SegmentBytes = 1024 * 1024,
+        ZeroFillBytes = 0,
+        SpareSegments = 1,
+    };
+
+    // The log is never cut: a member that was away finds all that it lacks, and needs no snapshot.
+    private readonly SimulatedDisk disk = new(member.Id.Value) { CapacityBytes = 1L << 30 };
+
+    public Member Member => member;
+
+    /// <summary>How often the member was started.</summary>
+    public ulong Starts { get; private set; }
+
+    public RecoveredLog Open()
+    {
+        LogIdentity identity = new(ClusterId, member.Id);
+        return ++Starts == 1
+            ? LogDirectory.Create(disk, Directory, identity, initial, Starts, Sizes)
+            : LogDirectory.Open(disk, Directory, identity, Starts, Sizes);
+    }
+
+    public void PowerCut() => disk.PowerCut();
+
+    public static IOException Full(Exception cause) =>
+        new("A store in memory keeps 1 GiB of writes at most. Write less, or test with a store on a disk", cause);
+}

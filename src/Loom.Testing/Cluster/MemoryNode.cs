@@ -1,0 +1,171 @@
+using Loom.Raft;
+using Loom.Raft.Host;
+using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+using Loom.Raft.Snapshots;
+using Loom.Store.Commands;
+using Loom.Testing.Clock;
+
+namespace Loom.Testing.Cluster;
+
+/// <summary>What a store calls in place of <see cref="RaftNode"/>. Calls take turns, and each runs to its end.</summary>
+internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Lock gate) : IRaftNode
+{
+    /// <summary>The next write of the application leaves this member, and then the member is cut off.</summary>
+    public bool CutsDuringNextWrite { get; set; }
+
+    public Configuration Configuration => member.Board.Configuration;
+
+    public RaftNodeStatus Status
+    {
+        get
+        {
+            lock (gate)
+            {
+                RaftNodeStatus status = member.Board.Status;
+
+                // With both times equal, the store's duties never write an entry that only marks the time.
+                return status with
+                {
+                    ClusterTime = loop.LeaseTime.Now,
+                    LogTime = loop.LeaseTime.Now,
+                    Peers = [.. Configuration.Voters.Where(id => id != member.Id).Select(id => PeerOf(id, status))],
+                };
+            }
+        }
+    }
+
+    public ValueTask<ProposalResult> ProposeAsync(
+        ReadOnlyMemory<byte> payload,
+        CancellationToken cancellationToken = default
+    ) => ProposeAsync(payload, isReserved: false, cancellationToken);
+
+    public ValueTask<ProposalResult> ProposeAsync(
+        ReadOnlyMemory<byte> payload,
+        bool isReserved,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
+
+        // A renewal never leaves its thread: the next one would queue behind it, while the clock moves on.
+        return CommandWriter.KindOf(payload.Span) == CommandKind.LeaseRenew
+            ? new(Call(() => loop.Propose(member, payload, priority), cancellationToken))
+            : CallAsync(() => Write(payload, priority), cancellationToken);
+    }
+
+    public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            () =>
+            {
+                Call<long> call = member.Calls.Reads.Rent();
+                return loop.Ask(member, call, new ReadRequested(new ReadRequest(loop.Deadline, call)));
+            },
+            cancellationToken
+        );
+
+    public async ValueTask TransferLeadershipAsync(
+        MemberId target = default,
+        CancellationToken cancellationToken = default
+    ) =>
+        await CallAsync(
+                () =>
+                {
+                    Call<bool> call = member.Calls.Transfers.Rent();
+                    TransferRequest request = new(target, loop.Deadline, call);
+                    return loop.Ask(member, call, new TransferRequested(request));
+                },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+
+    public ValueTask<Configuration> ChangeMembersAsync(
+        MembershipChange change,
+        CancellationToken cancellationToken = default
+    ) =>
+        throw new NotSupportedException(
+            "The members of a store in memory cannot change. Nothing was changed. Test this with stores from LoomStore.OpenAsync."
+        );
+
+    public ValueTask<RaftSnapshot> CaptureSnapshotAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(Capture, cancellationToken);
+
+    public ValueTask DisposeAsync()
+    {
+        member.Machine.Close();
+        return ValueTask.CompletedTask;
+    }
+
+    private ProposalResult Write(ReadOnlyMemory<byte> payload, ProposalPriority priority)
+    {
+        if (!CutsDuringNextWrite)
+        {
+            return loop.Propose(member, payload, priority);
+        }
+
+        // The first write of a member waits for its session, and would never leave. This entry opens one, and does nothing.
+        _ = loop.Propose(member, CommandWriter.Encode(new LeaseExpireCommand(0, [])), ProposalPriority.Reserved);
+        CutsDuringNextWrite = false;
+        loop.Network.Deaf = member.Id;
+        try
+        {
+            return loop.Propose(member, payload, priority);
+        }
+        finally
+        {
+            loop.Network.Deaf = default;
+            loop.Network.Cut(member.Id);
+            loop.Settle(afterFault: true);
+        }
+    }
+
+    private RaftSnapshot Capture()
+    {
+        List<CapturedSnapshot?> answer = [];
+        loop.Ask(member, new CaptureRequested(answer.Add), () => answer.Count > 0);
+        CapturedSnapshot captured = answer[0]
+            ?? throw new RaftException(RaftErrorCode.NoQuorum, "This member has no state to capture yet.");
+        return new RaftSnapshot(
+            MemberDisk.ClusterId,
+            member.Id,
+            SnapshotManifestCodec.Encode(captured.Manifest),
+            captured.State
+        );
+    }
+
+    private async ValueTask<T> CallAsync<T>(Func<T> call, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return Call(call, cancellationToken);
+        }
+        finally
+        {
+            // A real call gives its thread back. Without that, a loop of calls would never return to its starter.
+            if (!TestTimer.KeepsThread())
+            {
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            }
+        }
+    }
+
+    private T Call<T>(Func<T> call, CancellationToken cancellationToken)
+    {
+        lock (gate)
+        {
+            return cancellationToken.IsCancellationRequested ? throw CallErrors.CancelledBefore()
+                : member.IsDead ? throw CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
+                : member.Board.Status.Failure is { } failure
+                    ? throw CallErrors.Of(RaftErrorCode.Failed, WriteOutcome.NotApplied, failure)
+                : call();
+        }
+    }
+
+    private PeerStatus PeerOf(MemberId id, RaftNodeStatus status) =>
+        (status.Peers.FirstOrDefault(peer => peer.Id == id) ?? new PeerStatus(id, false, 0, double.NaN, 0)) with
+        {
+            Connected = loop.Network.IsUp(member.Id, id),
+            ProtocolVersion = FeatureLevel.Newest,
+        };
+}

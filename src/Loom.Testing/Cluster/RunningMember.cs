@@ -1,0 +1,44 @@
+using Loom.Store;
+using Loom.Store.Replica;
+using Loom.Testing.Clock;
+
+namespace Loom.Testing.Cluster;
+
+/// <summary>One life of a member with its store, and the processes that use it. Used under the cluster's lock.</summary>
+internal sealed class RunningMember : IAsyncDisposable
+{
+    private readonly SteppedMember member;
+    private readonly TestClock clock;
+    private readonly StoreReplica replica;
+    private readonly List<LoomTestProcess> processes = [];
+
+    public RunningMember(SteppedMember member, ConsensusLoop loop, TestClock clock, LoomOptions options)
+    {
+        (this.member, this.clock) = (member, clock);
+        Node = new MemoryNode(member, loop, clock.Gate);
+        replica = new StoreReplica(Node, member.Machine, options, time: new DutyTime(clock));
+        Store = StartProcess().Store;
+    }
+
+    public MemoryNode Node { get; }
+
+    /// <summary>The store of the test itself.</summary>
+    public LoomStore Store { get; }
+
+    public LoomTestProcess StartProcess()
+    {
+        LoomTestProcess process = new(replica, clock);
+        processes.Add(process);
+        return process;
+    }
+
+    /// <summary>Ends the member and its processes at once. <see cref="DisposeAsync"/> follows, outside of the lock.</summary>
+    public void Crash()
+    {
+        processes.ForEach(static process => process.Kill());
+        member.Crash();
+    }
+
+    /// <summary>Ends the tasks and the watches of the dead store. They can write nothing any more.</summary>
+    public ValueTask DisposeAsync() => replica.DisposeAsync();
+}

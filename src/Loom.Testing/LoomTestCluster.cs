@@ -1,0 +1,82 @@
+using Loom.Store;
+using Loom.Testing.Cluster;
+
+namespace Loom.Testing;
+
+/// <summary>
+/// Three members in memory, one in each of the datacenters <c>east</c>, <c>west</c> and <c>south</c>. They run Loom's
+/// consensus and log. The test cuts, kills, restarts and heals them. Safe from any thread.
+/// </summary>
+/// <remarks>
+/// Each fault returns when all members have noticed it, and a quorum has elected its leader. That takes milliseconds,
+/// and does not move <see cref="Time"/>. Each member keeps 1 GiB of writes at most; then it fails, and says so.
+/// A name that is no datacenter causes an <see cref="ArgumentException"/>.
+/// </remarks>
+public sealed class LoomTestCluster : IAsyncDisposable
+{
+    private readonly MemoryCluster cluster;
+
+    /// <summary>Starts an empty cluster. It has a leader, and is ready for every call.</summary>
+    /// <inheritdoc cref="LoomTestStore(LoomOptions, DateTimeOffset?)"/>
+    public LoomTestCluster(LoomOptions? options = null, DateTimeOffset? start = null) =>
+        cluster = new MemoryCluster(Datacenters, options, start);
+
+    /// <summary>The names: east, west, south. Each member has the name of its datacenter.</summary>
+    public IReadOnlyList<string> Datacenters { get; } = ["east", "west", "south"];
+
+    /// <summary>The datacenter whose member leads; null: no two members reach each other.</summary>
+    public string? Leader => cluster.Leader;
+
+    /// <inheritdoc cref="LoomTestStore.Time"/>
+    public TimeProvider Time => cluster.Time;
+
+    /// <summary>The store in a datacenter. After a restart it is a new object.</summary>
+    /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
+    public LoomStore this[string datacenter] => cluster.StoreOf(datacenter);
+
+    /// <inheritdoc cref="LoomTestStore.AdvanceAsync"/>
+    /// <remarks>While there is no leader, the time does not count for leases, as in a real cluster.</remarks>
+    public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken = default) =>
+        cluster.AdvanceAsync(by, cancellationToken);
+
+    /// <summary>Another user of the store in a datacenter. It can die alone, and it dies with its datacenter.</summary>
+    /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
+    public LoomTestProcess StartProcess(string datacenter) => cluster.StartProcess(datacenter);
+
+    /// <summary>
+    /// Cuts a datacenter off from both others. Its store still serves local reads, which become stale. It refuses writes
+    /// and linearizable reads with <see cref="LoomErrorCode.NoQuorum"/>. The cut outlasts a restart.
+    /// </summary>
+    public void Cut(string datacenter) => cluster.Cut(datacenter);
+
+    /// <summary>
+    /// Cuts a datacenter off in the middle of its next write. The write leaves, and no answer comes back: its caller gets
+    /// the outcome <c>Unknown</c>. The two others apply it, if they are connected. Renewals of leases do not
+    /// count, nor do writes that are refused before they leave.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>
+    public void CutDuringNextWrite(string datacenter) => cluster.CutDuringNextWrite(datacenter);
+
+    /// <summary>
+    /// Ends the cut of a datacenter, also one that waits for a write. With a quorum, its member has caught up when this
+    /// returns. A killed datacenter stays dead until <see cref="Restart"/>.
+    /// </summary>
+    /// <param name="datacenter">Default null: all of them.</param>
+    public void Heal(string? datacenter = null) => cluster.Heal(datacenter is null ? Datacenters : [datacenter]);
+
+    /// <summary>
+    /// A datacenter loses power. Its member hands nothing over, and keeps only what it has flushed. Its stores refuse all
+    /// further calls, and their watches end. Its leases stay until the test moves the clock past their time to live.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The datacenter was killed already.</exception>
+    public Task KillAsync(string datacenter) => cluster.KillAsync(datacenter);
+
+    /// <summary>
+    /// Starts the member of a killed datacenter from its log, and returns its new store. With a quorum, it has caught up.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The datacenter runs.</exception>
+    public LoomStore Restart(string datacenter) => cluster.Restart(datacenter);
+
+    /// <summary>Closes all stores, and drops the data.</summary>
+    public ValueTask DisposeAsync() => cluster.DisposeAsync();
+}

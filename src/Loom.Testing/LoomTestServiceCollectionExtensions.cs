@@ -1,0 +1,69 @@
+using Loom.Store;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Loom.Testing;
+
+/// <summary>Puts a test store in the place of the store that an application has added with <c>AddLoom</c>.</summary>
+public static class LoomTestServiceCollectionExtensions
+{
+    /// <summary>
+    /// The host uses the test store, as a process of its own. It opens no directory and no port. Health checks, leader
+    /// services and configuration work as before. When the host stops, the test store stays open with its data.
+    /// </summary>
+    /// <param name="services">The host's, after <c>AddLoom</c>: for example in <c>ConfigureTestServices</c>.</param>
+    /// <param name="store">Several hosts may share it. Its options count, not those of the host.</param>
+    /// <param name="name">The name of a keyed store. Default null: the store of <c>AddLoom</c>.</param>
+    /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
+    public static IServiceCollection UseLoomTestStore(
+        this IServiceCollection services,
+        LoomTestStore store,
+        string? name = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        return services.UseLoomTestStore(store.StartProcess(), name);
+    }
+
+    /// <summary>
+    /// As above, with a process that the test can kill or pause. It may belong to a <see cref="LoomTestCluster"/>.
+    /// </summary>
+    /// <param name="services">The host's, after <c>AddLoom</c>.</param>
+    /// <param name="process">It ends when the host stops, so each host needs its own.</param>
+    /// <param name="name">The name of a keyed store. Default null: the store of <c>AddLoom</c>.</param>
+    /// <exception cref="InvalidOperationException"><c>AddLoom</c> was not called before.</exception>
+    public static IServiceCollection UseLoomTestStore(
+        this IServiceCollection services,
+        LoomTestProcess process,
+        string? name = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(process);
+        ServiceDescriptor? added = services.LastOrDefault(service =>
+            service.ServiceType == typeof(ILoomStore) && Equals(service.ServiceKey, name)
+        );
+        ServiceDescriptor timed = added switch
+        {
+            { IsKeyedService: false, ImplementationFactory: { } make } => ServiceDescriptor.Singleton(provider =>
+                WithClockOf(process, make(provider))
+            ),
+            { IsKeyedService: true, KeyedImplementationFactory: { } make } => ServiceDescriptor.KeyedSingleton(
+                name,
+                (provider, key) => WithClockOf(process, make(provider, key))
+            ),
+            _ => throw new InvalidOperationException(
+                $"These services have no store{(name is null ? "" : $" named '{name}'")}. "
+                    + "Call UseLoomTestStore after AddLoom, for example in ConfigureTestServices."
+            ),
+        };
+        services[services.IndexOf(added)] = timed;
+        return services.PostConfigure<LoomOptions>(name ?? "", options => options.TestReplica = process.Replica);
+    }
+
+    /// <summary>The host makes its services before it opens the store, and they may keep the clock that they find.</summary>
+    private static ILoomStore WithClockOf(LoomTestProcess process, object store)
+    {
+        (store as LoomStore)?.TimeBeforeOpen = process.Store.Time;
+        return (ILoomStore)store;
+    }
+}

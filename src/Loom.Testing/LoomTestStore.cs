@@ -1,0 +1,52 @@
+using Loom.Store;
+using Loom.Testing.Cluster;
+
+namespace Loom.Testing;
+
+/// <summary>
+/// A real store in memory, with a clock that the test moves. It needs no directory and no socket, so tests with a store
+/// each can run in parallel. Safe from any thread.
+/// </summary>
+/// <remarks>
+/// Nothing is durable: disposing of it drops the data. It keeps 1 GiB of writes at most; then it fails, and says so.
+/// </remarks>
+public sealed class LoomTestStore : IAsyncDisposable
+{
+    private const string Datacenter = "default";
+
+    private readonly MemoryCluster cluster;
+
+    /// <summary>Opens an empty store. It is ready for every call.</summary>
+    /// <param name="options">Limits, compaction and logging; copied. What they say of members, addresses and files is
+    /// ignored. Default null: the defaults of <see cref="LoomOptions"/>.</param>
+    /// <param name="start">What the clock shows at first. Default null: 1 January 2000, 00:00 UTC.</param>
+    /// <exception cref="ArgumentException">An option is out of its bounds; the message names it.</exception>
+    public LoomTestStore(LoomOptions? options = null, DateTimeOffset? start = null)
+    {
+        cluster = new MemoryCluster([Datacenter], options, start);
+        Store = cluster.StoreOf(Datacenter);
+    }
+
+    /// <summary>The store. Its <see cref="ILoomStore.Time"/> shows the time of <see cref="Time"/>.</summary>
+    public LoomStore Store { get; }
+
+    /// <summary>The test's clock. It stands still, except in <see cref="AdvanceAsync"/>. Its time zone is UTC.</summary>
+    public TimeProvider Time => cluster.Time;
+
+    /// <summary>
+    /// Moves the clock. Timers fire and leases end on the way, each at its own time. When this returns, every lease that
+    /// is due has ended, and its keys are deleted. Holders of locks, elections and jobs that are alive keep their leases.
+    /// </summary>
+    /// <param name="by">Zero or more; all advances together may reach 200 years.</param>
+    /// <param name="cancellationToken">Stops the clock where it is.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The time is negative or too long. The clock has not moved.</exception>
+    /// <exception cref="TimeoutException">The thread of a holder was blocked for a minute of real time.</exception>
+    public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken = default) =>
+        cluster.AdvanceAsync(by, cancellationToken);
+
+    /// <summary>Another user of this store, which the test can kill or pause.</summary>
+    public LoomTestProcess StartProcess() => cluster.StartProcess(Datacenter);
+
+    /// <summary>Closes the store and those of its processes, and drops the data.</summary>
+    public ValueTask DisposeAsync() => cluster.DisposeAsync();
+}
