@@ -17,7 +17,7 @@ internal sealed class PythonGatewayTests
         string script = Path.Combine(TestContext.CurrentContext.TestDirectory, "Clients/etcd3gw_calls.py");
         using EtcdProcess etcd = await EtcdProcess.StartAsync();
         string directory = Directory.CreateTempSubdirectory("loom-python-").FullName;
-        int port = Testing.FreePorts.Take();
+        int port = TestSupport.FreePorts.Take();
         using (
             ServeProcess node = new(
                 directory,
