@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -49,6 +50,32 @@ public sealed class LoomBuilder
             options,
             provider.GetService<ILoggerFactory>()
         ));
+        return this;
+    }
+
+    /// <summary>
+    /// Makes this process a worker of a queue, from the start of the host to its stop. A host that stops gives its jobs
+    /// back at once. Those of a process that dies are taken over after <see cref="JobWorkerOptions.TimeToLive"/>.
+    /// </summary>
+    /// <param name="queue">The queue's name, as <see cref="LoomJobs"/> takes it.</param>
+    /// <param name="configure">Changes the settings.</param>
+    /// <typeparam name="T">The handler. It is added as a scoped service, unless the host has it already.</typeparam>
+    public LoomBuilder AddJobWorker<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        string queue,
+        Action<JobWorkerOptions>? configure = null
+    )
+        where T : class, IJobHandler
+    {
+        Jobs.JobKeys.CheckName(queue, nameof(queue));
+        JobWorkerOptions options = new();
+        configure?.Invoke(options);
+        options = options.Checked();
+        Services.TryAddScoped<T>();
+        Services.AddSingleton<IHostedService>(provider =>
+        {
+            options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
+            return new JobWorkerService<T>(new LoomJobs(GetStore(provider), queue), provider, options);
+        });
         return this;
     }
 

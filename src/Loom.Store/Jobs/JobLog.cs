@@ -2,52 +2,77 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>The log lines of workers. Their event ids never change.</summary>
-internal static partial class JobLog
+/// <summary>The log lines of workers.</summary>
+internal static class JobLog
 {
-    public const string Category = "Loom.Store.Jobs";
+    public static void AttemptFailed(this ILogger log, Exception? fault, int attempt, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.JobFailed,
+            fault,
+            "Attempt {Attempt} of the job {Job} in {Queue} failed.",
+            attempt,
+            job,
+            queue
+        );
 
-    [LoggerMessage(5001, LogLevel.Warning, "Attempt {Attempt} of the job {Job} in {Queue} failed.")]
-    public static partial void AttemptFailed(this ILogger log, Exception? fault, int attempt, string job, string queue);
+    public static void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error) =>
+        log.LogError(
+            JobEvents.JobIsDead,
+            "The job {Job} in {Queue} is put aside after {Attempts} attempts. Mend the cause, then retry it. Last error: {Error}",
+            job,
+            queue,
+            attempts,
+            error
+        );
 
-    [LoggerMessage(
-        5002,
-        LogLevel.Error,
-        "The job {Job} in {Queue} is put aside after {Attempts} attempts. Mend the cause, then retry it. Last error: {Error}"
-    )]
-    public static partial void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error);
+    public static void ClaimLost(this ILogger log, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.JobLost,
+            "This worker lost the job {Job} in {Queue}: the job was cancelled, or the worker's lease ended.",
+            job,
+            queue
+        );
 
-    [LoggerMessage(
-        5003,
-        LogLevel.Warning,
-        "This worker lost the job {Job} in {Queue}: the job was cancelled, or the worker's lease ended."
-    )]
-    public static partial void ClaimLost(this ILogger log, string job, string queue);
+    public static void EndNotSaved(this ILogger log, string job, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.JobEndNotSaved,
+            "The end of the job {Job} in {Queue} was not confirmed. It may run again: {Message}",
+            job,
+            queue,
+            message
+        );
 
-    [LoggerMessage(
-        5004,
-        LogLevel.Warning,
-        "The end of the job {Job} in {Queue} was not confirmed. It may run again: {Message}"
-    )]
-    public static partial void EndNotSaved(this ILogger log, string job, string queue, string message);
+    public static void ClaimRefused(this ILogger log, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.JobsNotClaimed,
+            "This worker cannot claim jobs of {Queue}, and keeps trying: {Message}",
+            queue,
+            message
+        );
 
-    [LoggerMessage(5005, LogLevel.Warning, "This worker cannot claim jobs of {Queue}, and keeps trying: {Message}")]
-    public static partial void ClaimRefused(this ILogger log, string queue, string message);
+    public static void ScheduleRefused(this ILogger log, string schedule, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.ScheduleRefused,
+            "This worker cannot run the schedule {Schedule} in {Queue}, and keeps trying: {Message}",
+            schedule,
+            queue,
+            message
+        );
 
-    [LoggerMessage(
-        5006,
-        LogLevel.Warning,
-        "This worker cannot run the schedule {Schedule} in {Queue}, and keeps trying: {Message}"
-    )]
-    public static partial void ScheduleRefused(this ILogger log, string schedule, string queue, string message);
+    public static void FailedAfterEnd(this ILogger log, Exception fault, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.HandlerThrewLate,
+            fault,
+            "The handler threw after it had ended the job {Job} in {Queue}. The job stays as it is.",
+            job,
+            queue
+        );
 
-    [LoggerMessage(
-        5007,
-        LogLevel.Warning,
-        "The handler threw after it had ended the job {Job} in {Queue}. The job stays as it is."
-    )]
-    public static partial void FailedAfterEnd(this ILogger log, Exception fault, string job, string queue);
-
-    [LoggerMessage(5008, LogLevel.Error, "The worker of {Queue} has ended, and starts again after a pause.")]
-    public static partial void WorkerEnded(this ILogger log, Exception fault, string queue);
+    public static void WorkerEnded(this ILogger log, Exception fault, string queue) =>
+        log.LogError(
+            JobEvents.WorkerEnded,
+            fault,
+            "The worker of {Queue} has ended, and starts again after a pause.",
+            queue
+        );
 }

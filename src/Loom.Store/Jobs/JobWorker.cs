@@ -32,7 +32,7 @@ public sealed class JobWorker : IAsyncDisposable
             options,
             new QueueView(store, queue),
             new WorkerLeases(store, options),
-            options.LoggerFactory?.CreateLogger(JobLog.Category) ?? NullLogger.Instance
+            options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
         );
         claimer = new Claimer(Parts);
         background = Task.WhenAll(Parts.View.FollowAsync(stop.Token), new Scheduler(Parts).RunAsync(stop.Token));

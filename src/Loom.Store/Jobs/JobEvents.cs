@@ -1,0 +1,18 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>The log events of workers (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+internal static class JobEvents
+{
+    public const string Category = "Loom.Store.Jobs";
+
+    public static readonly EventId JobFailed = new(3101, nameof(JobFailed));
+    public static readonly EventId JobIsDead = new(3102, nameof(JobIsDead));
+    public static readonly EventId JobLost = new(3103, nameof(JobLost));
+    public static readonly EventId JobEndNotSaved = new(3104, nameof(JobEndNotSaved));
+    public static readonly EventId JobsNotClaimed = new(3105, nameof(JobsNotClaimed));
+    public static readonly EventId ScheduleRefused = new(3106, nameof(ScheduleRefused));
+    public static readonly EventId HandlerThrewLate = new(3107, nameof(HandlerThrewLate));
+    public static readonly EventId WorkerEnded = new(3108, nameof(WorkerEnded));
+}

@@ -1,0 +1,104 @@
+using Loom.Raft;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>J2, J3: writes of a worker whose answer is lost, or that the store refuses.</summary>
+internal sealed class JobAnswerTests
+{
+    private static readonly JobWorkerOptions Patient = new() { TimeToLive = TimeSpan.FromHours(1) };
+
+    [Test]
+    public async Task A_claim_whose_answer_was_lost_is_found_and_run([Values] bool deduplicated)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await worker.NothingIsDueAsync(jobs);
+        string id = await jobs.EnqueueAsync(B("p"));
+        node.Deduplicates = deduplicated;
+        node.LostAnswer = deduplicated ? null : Once();
+        await using JobClaim job = await worker.NextAsync();
+        node.Deduplicates = false;
+        Assert.That((job.Id, S(job.Payload), (await jobs.InfoAsync(id)).Attempts), Is.EqualTo((id, "p", 1)));
+        await job.CompleteAsync();
+    }
+
+    [Test]
+    public async Task A_completion_without_an_answer_is_applied_once_and_reported_as_done([Values] bool wasApplied)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await worker.NothingIsDueAsync(jobs);
+        await jobs.EnqueueAsync(default);
+        await using JobClaim job = await worker.NextAsync();
+        Func<RaftException?> lose = Once();
+        (node.LostAnswer, node.Fault) = wasApplied
+            ? (lose, null)
+            : ((Func<RaftException?>?)null, (Func<bool, RaftException?>?)(_ => lose()));
+        TransactionResult result = await job.CompleteAsync(t => t.Put(B("result"), default), job.Lost);
+        Assert.That(result.Succeeded);
+        Assert.That(
+            store.Get(B("result")),
+            Has.Property("Version").EqualTo(1).And.Property("ModRevision").EqualTo(result.Revision.Number)
+        );
+    }
+
+    [Test]
+    public async Task A_completion_without_an_answer_is_not_reported_as_done_if_the_job_was_cancelled_instead()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await worker.NothingIsDueAsync(jobs);
+        string id = await jobs.EnqueueAsync(default);
+        await using JobClaim job = await worker.NextAsync();
+        await jobs.CancelAsync(id);
+        node.LostAnswer = Once();
+        Assert.That(async () => await job.CompleteAsync(), Throws.TypeOf<FenceLostException>());
+    }
+
+    [Test]
+    public async Task A_worker_whose_leases_were_revoked_takes_new_ones()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await worker.NothingIsDueAsync(jobs);
+        foreach (long lease in (await store.Leases.ListAsync()).Ids)
+        {
+            await store.Leases.RevokeAsync(lease);
+        }
+
+        await worker.NothingIsDueAsync(jobs);
+    }
+
+    [Test]
+    public async Task A_job_is_given_back_on_a_store_without_space()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(Patient);
+        string first = await jobs.EnqueueAsync(default);
+        string second = await jobs.EnqueueAsync(default);
+        JobClaim given = await worker.NextAsync();
+        await using JobClaim kept = await worker.NextAsync();
+        await store.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId.Value);
+        await given.DisposeAsync();
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])[first]));
+        Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])[second]));
+        Assert.That(kept.Lost.IsCancellationRequested, Is.False);
+    }
+
+    private static Func<RaftException?> Once()
+    {
+        int calls = 0;
+        return () =>
+            Interlocked.Increment(ref calls) == 1
+                ? new RaftException(RaftErrorCode.DeadlineExceeded, "lost", WriteOutcome.Unknown)
+                : null;
+    }
+}

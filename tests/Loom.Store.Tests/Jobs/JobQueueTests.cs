@@ -1,0 +1,238 @@
+using Loom.Testing;
+using NUnit.Framework;
+using static Loom.Store.Conditions;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>The life of a job on one store, by a clock that the test moves.</summary>
+internal sealed class JobQueueTests
+{
+    [Test]
+    public async Task A_job_and_its_data_appear_together_or_not_at_all()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "mail");
+        foreach (string attempt in (string[])["first", "second"])
+        {
+            await test.Store.TransactAsync(t =>
+            {
+                t.When(Missing("order")).Put(B("order"), B(attempt));
+                jobs.Enqueue(t, B(attempt));
+            });
+        }
+
+        string[] ids = await jobs.IdsAsync();
+        Assert.That(ids, Has.Length.EqualTo(1));
+        Assert.That(S((await jobs.GetAsync(ids[0]))!.Payload), Is.EqualTo("first"));
+    }
+
+    [Test]
+    public async Task A_key_is_unique_while_the_job_waits_runs_and_is_remembered_and_then_nothing_is_left()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "mail");
+        JobOptions once = new() { Key = "order/7" };
+        await using JobWorker worker = jobs.OpenWorker(new() { KeepDone = TimeSpan.FromMinutes(1) });
+        await jobs.EnqueueAsync(B("one"), once);
+        await jobs.EnqueueAsync(B("two"), once);
+        await using JobClaim job = await worker.NextAsync();
+        await jobs.EnqueueAsync(B("three"), once);
+        Assert.That((job.Id, S(job.Payload)), Is.EqualTo(("order/7", "one")));
+        await job.HeartbeatAsync(B("half"));
+        await job.CompleteAsync();
+
+        await test.AdvanceAsync(TimeSpan.FromSeconds(59));
+        await jobs.EnqueueAsync(B("four"), once);
+        Assert.That((await jobs.InfoAsync("order/7")).State, Is.EqualTo(JobState.Done));
+        await test.AdvanceAsync(TimeSpan.FromSeconds(9));
+        Assert.That(Keys(test.Store), Is.Empty);
+        await jobs.EnqueueAsync(B("five"), once);
+        await using JobClaim again = await worker.NextAsync();
+        Assert.That((S(again.Payload), again.Progress.Length, again.Info.Attempts), Is.EqualTo(("five", 0, 1)));
+    }
+
+    [Test]
+    public async Task Jobs_run_by_priority_then_by_age_and_none_before_its_time()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(
+            default,
+            new()
+            {
+                Key = "late",
+                Priority = 9,
+                Delay = TimeSpan.FromMinutes(1),
+            }
+        );
+        await jobs.EnqueueAsync(default, new() { Key = "low", Priority = -1 });
+        await jobs.EnqueueAsync(default, new() { Key = "z-old" });
+        await jobs.EnqueueAsync(default, new() { Key = "a-new" });
+        await jobs.EnqueueAsync(default, new() { Key = "high", Priority = 1 });
+        await using JobWorker worker = jobs.OpenWorker();
+        foreach (string expected in (string[])["high", "z-old", "a-new", "low"])
+        {
+            Assert.That((await worker.NextAsync()).Id, Is.EqualTo(expected));
+        }
+
+        await test.AdvanceAsync(TimeSpan.FromSeconds(59));
+        await worker.NothingIsDueAsync(jobs);
+        Task<JobClaim> waiting = worker.NextAsync();
+        await test.AdvanceAsync(TimeSpan.FromSeconds(1));
+        Assert.That((await waiting).Id, Is.EqualTo("late"));
+    }
+
+    [Test]
+    public async Task A_failing_job_waits_longer_each_time_is_put_aside_and_can_be_retried_from_its_progress()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await using JobWorker worker = jobs.OpenWorker(new() { MaxRetryDelay = TimeSpan.FromSeconds(3) });
+        string id = await jobs.EnqueueAsync(B("p"), new() { MaxAttempts = 4 });
+        foreach (int seconds in (int[])[1, 2, 3])
+        {
+            await (await worker.NextAsync()).FailAsync("no");
+            Assert.That(
+                (await jobs.InfoAsync(id)).DueAt - test.Time.GetUtcNow(),
+                Is.EqualTo(TimeSpan.FromSeconds(seconds))
+            );
+            await worker.NothingIsDueAsync(jobs);
+            await test.AdvanceAsync(TimeSpan.FromSeconds(seconds));
+        }
+
+        JobClaim last = await worker.NextAsync();
+        await last.HeartbeatAsync(B("far"));
+        await last.FailAsync(new string('x', 5_000));
+        JobInfo dead = await jobs.InfoAsync(id);
+        Assert.That((dead.State, dead.Attempts, dead.Error!.Length), Is.EqualTo((JobState.Dead, 4, 2_000)));
+        await worker.NothingIsDueAsync(jobs);
+
+        Assert.That(await jobs.RetryAsync(id));
+        JobClaim revived = await worker.NextAsync();
+        Assert.That((S(revived.Payload), S(revived.Progress), revived.Info.Attempts), Is.EqualTo(("p", "far", 1)));
+        Assert.That(await jobs.RetryAsync(id), Is.False, "it runs");
+        Assert.That(await jobs.RemoveAsync(id), Is.False, "it runs");
+        await revived.FailAsync("hopeless", retry: false);
+        Assert.That(await jobs.RemoveAsync(id));
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task Cancelling_a_running_job_tells_its_worker_and_fences_its_writes()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await using JobWorker worker = jobs.OpenWorker();
+        string id = await jobs.EnqueueAsync(default);
+        await using JobClaim job = await worker.NextAsync();
+        Assert.That(await jobs.CancelAsync(id));
+        await CancelledAsync(job.Lost);
+        Assert.That(
+            async () => await job.CompleteAsync(t => t.Put(B("result"), B("x"))),
+            Throws.TypeOf<FenceLostException>()
+        );
+        Assert.That(test.Store.Get(B("result")), Is.Null);
+        Assert.That((await jobs.InfoAsync(id)).State, Is.EqualTo(JobState.Cancelled));
+        Assert.That(await jobs.CancelAsync(id), Is.False);
+        Assert.That(await jobs.CancelAsync("unknown"), Is.False);
+    }
+
+    [Test]
+    public async Task Conditions_that_do_not_hold_leave_the_job_with_its_worker()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await using JobWorker worker = jobs.OpenWorker();
+        string id = await jobs.EnqueueAsync(default);
+        await using JobClaim job = await worker.NextAsync();
+        Assert.That((await job.HeartbeatAsync(B("1"), t => t.When(Exists("a")))).Succeeded, Is.False);
+        Assert.That((await job.CompleteAsync(t => t.When(Exists("a")))).Succeeded, Is.False);
+        Assert.That((job.Progress.Length, (await jobs.InfoAsync(id)).State), Is.EqualTo((0, JobState.Running)));
+
+        TransactionResult done = await job.CompleteAsync(t => t.When(Missing("a")).Put(B("a"), B("1")));
+        Assert.That(done.Results.Single(), Is.TypeOf<PutResult>(), "only the caller's own operations answer");
+        Assert.That(async () => await job.FailAsync("late"), Throws.InvalidOperationException);
+        await worker.NothingIsDueAsync(jobs);
+        Assert.That(job.Lost.IsCancellationRequested, Is.False, "a handler may go on after it has completed its job");
+    }
+
+    [Test]
+    public async Task A_list_has_every_job_once_with_its_state_over_several_pages_and_queues_are_apart()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await new LoomJobs(test.Store, "q-2").EnqueueAsync(default);
+        await test.Store.PutAsync(B("loom/jobs/stray"), default);
+        foreach (int[] some in Enumerable.Range(0, 1_100).Chunk(100))
+        {
+            await test.Store.TransactAsync(t =>
+                Array.ForEach(some, i =>
+                    jobs.Enqueue(t, default, new() { Key = $"{i:D4}", Priority = i == 700 ? 1 : 0 })
+                )
+            );
+        }
+
+        await using JobWorker worker = jobs.OpenWorker();
+        await worker.NextAsync();
+        await (await worker.NextAsync()).CompleteAsync();
+        Assert.That(await jobs.IdsAsync(), Has.Length.EqualTo(1_100).And.Unique);
+        Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])["0700"]));
+        Assert.That(await jobs.IdsAsync(JobState.Done), Is.EqualTo((string[])["0000"]));
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Has.Length.EqualTo(1_098));
+        Assert.That(
+            await JobQueue.NamesAsync((t, token) => test.Store.TransactAsync(t, null, token)),
+            Is.EquivalentTo((string[])["q", "q-2"])
+        );
+    }
+
+    [Test]
+    public async Task A_record_that_another_program_wrote_is_put_aside_and_stops_no_worker(
+        [Values("", "null", "[1]", "{\"state\":\"sleeping\"}")] string value
+    )
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await test.Store.PutAsync(B("loom/jobs/q/live/job/x"), B(value));
+        await test.Store.PutAsync(B("loom/jobs/q/live/schedule/x"), B(value));
+        await using JobWorker worker = jobs.OpenWorker();
+        await worker.NothingIsDueAsync(jobs);
+        Assert.That(
+            await jobs.InfoAsync("x"),
+            Has.Property("State").EqualTo(JobState.Dead).And.Property("Error").Contains("cannot be read")
+        );
+    }
+
+    [Test]
+    public async Task Bad_input_is_refused_and_writes_nothing()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        Assert.That(() => new LoomJobs(test.Store, "a/b"), Throws.ArgumentException);
+        Assert.That(() => jobs.OpenWorker(new() { Concurrency = 0 }), Throws.InstanceOf<ArgumentException>());
+        foreach (
+            JobOptions bad in (JobOptions[])
+                [
+                    new() { Key = "" },
+                    new() { Key = "\ud800" },
+                    new() { Delay = TimeSpan.MaxValue },
+                    new() { Delay = TimeSpan.FromSeconds(-1) },
+                    new() { MaxAttempts = 0 },
+                ]
+        )
+        {
+            Assert.That(async () => await jobs.EnqueueAsync(default, bad), Throws.InstanceOf<ArgumentException>());
+        }
+
+        foreach (string cron in (string[])["", "often", "61 * * * *", "0 0 30 2 *", "H * * * *"])
+        {
+            Assert.That(async () => await jobs.ScheduleAsync("s", cron), Throws.ArgumentException, cron);
+        }
+
+        Assert.That(
+            async () => await jobs.ScheduleAsync("s", "@daily", options: new() { TimeZone = "Mars/Olympus" }),
+            Throws.ArgumentException.With.Message.Contains("time zone")
+        );
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+}

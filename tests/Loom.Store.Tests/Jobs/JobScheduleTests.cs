@@ -1,0 +1,94 @@
+using Loom.Testing;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>Recurring jobs. The test's clock begins on 1 January 2000, 00:00 UTC.</summary>
+internal sealed class JobScheduleTests
+{
+    [Test]
+    public async Task Three_workers_enqueue_each_time_once()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await using JobWorker one = jobs.OpenWorker(),
+            two = jobs.OpenWorker(),
+            three = jobs.OpenWorker();
+        await jobs.ScheduleAsync("tick", "*/10 * * * * *", B("p"), new() { Priority = 3 });
+        foreach (int second in (int[])[10, 20, 30])
+        {
+            await test.AdvanceAsync(TimeSpan.FromSeconds(10));
+            await using JobClaim job = await one.NextAsync();
+            Assert.That(
+                (job.Id, S(job.Payload), job.Info.Priority),
+                Is.EqualTo(($"tick@2000-01-01T00:00:{second}Z", "p", 3))
+            );
+
+            // Forgotten at once, so only the schedule keeps a second worker from enqueueing it again.
+            await job.CompleteAsync();
+            await jobs.RemoveAsync(job.Id);
+        }
+
+        Assert.That(await jobs.UnscheduleAsync("tick"));
+        Assert.That(await jobs.UnscheduleAsync("tick"), Is.False);
+        await test.AdvanceAsync(TimeSpan.FromSeconds(10));
+        await one.NothingIsDueAsync(jobs);
+    }
+
+    [TestCase(JobCatchUp.Once, "01")]
+    [TestCase(JobCatchUp.Each, "01 02 03")]
+    public async Task Times_that_passed_without_a_server_are_caught_up_although_the_server_sets_its_schedule_at_start(
+        JobCatchUp catchUp,
+        string hours
+    )
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.ScheduleAsync("report", "@hourly", options: new() { CatchUp = catchUp });
+        await test.AdvanceAsync(TimeSpan.FromHours(3.5));
+        Revision before = test.Store.Status.Revision;
+        await jobs.ScheduleAsync("report", "@hourly", options: new() { CatchUp = catchUp });
+        Assert.That(test.Store.Status.Revision, Is.EqualTo(before), "the same schedule writes nothing");
+
+        await using JobWorker worker = jobs.OpenWorker();
+        await UntilAsync(async () => (await jobs.ListSchedulesAsync())[0].Next.Hour == 4, "it has caught up");
+        Assert.That(
+            await jobs.IdsAsync(),
+            Is.EqualTo(hours.Split(' ').Select(hour => $"report@2000-01-01T{hour}:00:00Z"))
+        );
+    }
+
+    [Test]
+    public async Task A_changed_schedule_takes_its_new_time_but_keeps_one_that_is_overdue()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.ScheduleAsync("s", "0 5 * * *");
+        Assert.That((await jobs.ScheduleAsync("s", "0 1 * * *")).Next.Hour, Is.EqualTo(1));
+        await test.AdvanceAsync(TimeSpan.FromHours(2));
+        Assert.That((await jobs.ScheduleAsync("s", "0 9 * * *")).Next.Hour, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_schedule_keeps_its_local_time_and_one_with_an_unknown_zone_holds_up_no_other()
+    {
+        if (!TimeZoneInfo.TryFindSystemTimeZoneById("Europe/Berlin", out _))
+        {
+            Assert.Ignore("tzdata is not installed");
+        }
+
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.ScheduleAsync("a", "0 2 * * *", options: new() { TimeZone = "Europe/Berlin" });
+        await jobs.ScheduleAsync("b", "0 2 * * *", options: new() { TimeZone = "Europe/Berlin" });
+        byte[] key = B("loom/jobs/q/live/schedule/a");
+        await test.Store.PutAsync(
+            key,
+            B(S(test.Store.Get(key)!.Value).Replace("Berlin", "Atlantis", StringComparison.Ordinal))
+        );
+        await test.AdvanceAsync(TimeSpan.FromHours(1));
+        await using JobWorker worker = jobs.OpenWorker();
+        Assert.That((await worker.NextAsync()).Id, Is.EqualTo("b@2000-01-01T01:00:00Z"));
+    }
+}

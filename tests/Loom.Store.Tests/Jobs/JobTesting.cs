@@ -1,0 +1,63 @@
+using System.Text;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>What the tests of jobs share. The limits only keep a failing test from hanging.</summary>
+internal static class JobTesting
+{
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+
+    public static byte[] B(string text) => Encoding.UTF8.GetBytes(text);
+
+    public static string S(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
+
+    public static Task<JobClaim> NextAsync(this JobWorker worker) => worker.ClaimAsync().AsTask().WaitAsync(Limit);
+
+    public static async Task<JobInfo> InfoAsync(this JobQueue jobs, string id) => (await jobs.GetAsync(id))!.Info;
+
+    public static async Task<string[]> IdsAsync(this JobQueue jobs, JobState? state = null)
+    {
+        List<string> ids = [];
+        await foreach (JobInfo job in jobs.ListAsync(state))
+        {
+            ids.Add(job.Id);
+        }
+
+        return [.. ids];
+    }
+
+    public static Task UntilAsync(this JobQueue jobs, string id, JobState state) =>
+        UntilAsync(async () => (await jobs.GetAsync(id))?.Info.State == state, $"{id} is {state}");
+
+    public static async Task UntilAsync(Func<Task<bool>> holds, string what)
+    {
+        long until = Environment.TickCount64 + (long)Limit.TotalMilliseconds;
+        while (!await holds())
+        {
+            Assert.That(Environment.TickCount64, Is.LessThan(until), what);
+            await Task.Delay(2);
+        }
+    }
+
+    public static async Task CancelledAsync(CancellationToken token)
+    {
+        await Task.Delay(Limit, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Assert.That(token.IsCancellationRequested, "the token is cancelled");
+    }
+
+    /// <summary>
+    /// Shows that no job is due, without waiting: a job of the lowest priority is enqueued, and must be the next one.
+    /// </summary>
+    public static async Task NothingIsDueAsync(this JobWorker worker, JobQueue jobs)
+    {
+        string last = await jobs.EnqueueAsync(default, new JobOptions { Priority = int.MinValue });
+        await using JobClaim next = await worker.NextAsync();
+        Assert.That(next.Id, Is.EqualTo(last), "no other job is due");
+        await next.CompleteAsync();
+        await jobs.RemoveAsync(last);
+    }
+
+    public static string[] Keys(ILoomStore store) =>
+        [.. store.Range(new RangeQuery(KeyRange.All)).Pairs.Select(pair => S(pair.Key))];
+}
