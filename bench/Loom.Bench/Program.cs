@@ -3,6 +3,7 @@ using System.Globalization;
 using Loom.Bench.Baseline;
 using Loom.Bench.Cluster;
 using Loom.Bench.Hostile;
+using Loom.Bench.Jobs;
 using Loom.Bench.KillTest;
 using Loom.Bench.Members;
 using Loom.Bench.State;
@@ -11,8 +12,8 @@ using Loom.Bench.Streams;
 namespace Loom.Bench;
 
 /// <summary>
-/// The benchmark harness. Roles of child processes (<c>library-node</c>, <c>dotnext-node</c>, <c>hostile-callers</c>)
-/// are not commands for people and are dispatched first.
+/// The benchmark harness. Roles of child processes (<c>library-node</c>, <c>jobs-node</c>, <c>dotnext-node</c>,
+/// <c>hostile-callers</c>) are not commands for people and are dispatched first.
 /// </summary>
 internal static class Program
 {
@@ -28,6 +29,8 @@ internal static class Program
         {
             case ["library-node", .. var rest]:
                 return await LibraryNode.RunAsync(rest);
+            case [JobsNode.Role, .. var rest]:
+                return await JobsNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
                 return await StockNode.RunAsync(rest);
             case [HostileCallers.Role, .. var rest]:
@@ -151,6 +154,7 @@ internal static class Program
             ),
             Streams(commandLine, output, root),
             Hostile(commandLine, output, root),
+            JobsCommand.Create(commandLine, output, root),
             Simple(
                 "soak",
                 "overwrites at half of the maximum rate",
@@ -384,7 +388,7 @@ internal static class Program
         return command;
     }
 
-    private static async Task<int> WithRootAsync(string root, Func<string, Task<int>> run)
+    internal static async Task<int> WithRootAsync(string root, Func<string, Task<int>> run)
     {
         Directory.CreateDirectory(root);
         try
@@ -397,9 +401,9 @@ internal static class Program
         }
     }
 
-    private static string Output(string given, string name) =>
+    internal static string Output(string given, string name) =>
         given.Length > 0 ? given : Path.Combine("bench", "results", name);
 
-    private static int[] Numbers(string list) =>
+    internal static int[] Numbers(string list) =>
         [.. list.Split(',').Select(n => int.Parse(n, CultureInfo.InvariantCulture))];
 }

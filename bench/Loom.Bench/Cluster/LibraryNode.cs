@@ -13,9 +13,17 @@ internal static class LibraryNode
     /// <summary>Arguments: directory, index, ports (comma separated).</summary>
     public static async Task<int> RunAsync(string[] args)
     {
+        await using ILoomStore store = await OpenAsync(args);
+        await NodeConsole.ServeAsync(new LibraryConsole(store));
+        return 0;
+    }
+
+    /// <summary>The member, with default options. Arguments: as for <see cref="RunAsync"/>.</summary>
+    public static async Task<ILoomStore> OpenAsync(string[] args)
+    {
         int index = int.Parse(args[1], CultureInfo.InvariantCulture);
         string[] ports = args[2].Split(',');
-        await using ILoomStore store = await LoomStore.OpenAsync(
+        return await LoomStore.OpenAsync(
             new LoomOptions
             {
                 Name = $"n{index + 1}",
@@ -34,8 +42,6 @@ internal static class LibraryNode
                 ],
             }
         );
-        await NodeConsole.ServeAsync(new LibraryConsole(store));
-        return 0;
     }
 
     private sealed class LibraryConsole(ILoomStore store) : INodeConsole

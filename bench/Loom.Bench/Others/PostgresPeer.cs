@@ -24,6 +24,8 @@ internal sealed class PostgresPeer(string root) : OtherPeer(root)
 
     public override IReadOnlyList<ChildProcess> Nodes => [];
 
+    public int PrimaryPort => Ports[0];
+
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
         Run("install", "--directory", "--owner=postgres", root);

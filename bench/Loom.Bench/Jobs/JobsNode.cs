@@ -1,0 +1,87 @@
+using System.Globalization;
+using System.Text.Json;
+using Loom.Bench.Cluster;
+using Loom.Raft;
+using Loom.Store;
+
+namespace Loom.Bench.Jobs;
+
+/// <summary>
+/// One process that embeds a member and runs jobs. One line comes in, and one goes out: the answer as JSON, or
+/// <see cref="Failed"/> and the reason.
+/// </summary>
+internal sealed class JobsNode(ILoomStore store)
+{
+    public const string Role = "jobs-node";
+    public const string Failed = "failed: ";
+
+    private readonly TakeoverJobs takeover = new(store);
+    private MemberLoad? load;
+
+    private MemberLoad Load => load ?? throw new InvalidOperationException("No load was started.");
+
+    /// <summary>Arguments: those of <see cref="LibraryNode"/>.</summary>
+    public static async Task<int> RunAsync(string[] args)
+    {
+        await using ILoomStore store = await LibraryNode.OpenAsync(args);
+        JobsNode node = new(store);
+        Console.WriteLine("started");
+
+        // Reading the console blocks a thread, and the store needs those of the pool.
+        while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } line)
+        {
+            try
+            {
+                Console.WriteLine(line == "leader" ? node.Leads() : JsonSerializer.Serialize(await node.DoAsync(line)));
+            }
+            catch (Exception fault)
+            {
+                Console.WriteLine(Failed + fault.ToString().ReplaceLineEndings(" "));
+            }
+        }
+
+        return 0;
+    }
+
+    /// <summary>The keys of a range, counted by a linearizable read.</summary>
+    public static async Task<long> CountAsync(ILoomStore store, KeyRange range) =>
+        (await store.RangeAsync(new RangeQuery(range) { CountOnly = true }, ReadConsistency.Linearizable)).Count;
+
+    private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+
+    private string Leads() => store.Status.Raft.Role == NodeRole.Leader ? "yes" : "no";
+
+    private async Task<object> DoAsync(string line)
+    {
+        switch (line.Split(' '))
+        {
+            case ["start", var queue, var workers, var places]:
+                load = new MemberLoad(store, queue, Number(workers), Number(places));
+                return true;
+            case ["applied"]:
+                await store.ReadBarrierAsync();
+                return store.Status.Raft.AppliedIndex;
+            case ["sample"]:
+                return Load.Sample();
+            case ["stop-producers"]:
+                return await Load.StopProducersAsync();
+            case ["stop-workers"]:
+                return await Load.StopWorkersAsync();
+            case ["hold", var count]:
+                await takeover.HoldAsync(Number(count));
+                return true;
+            case ["await-renewal"]:
+                await takeover.AwaitRenewalAsync();
+                return true;
+            case ["take-over"]:
+                takeover.StartWorker();
+                return true;
+            case ["finished"]:
+                return takeover.Finished();
+            case ["audit", var count]:
+                return await takeover.AuditAsync(Number(count));
+            default:
+                throw new InvalidOperationException($"The command '{line}' is unknown.");
+        }
+    }
+}

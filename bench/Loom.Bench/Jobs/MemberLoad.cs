@@ -1,0 +1,79 @@
+using System.Diagnostics;
+using Loom.Store;
+
+namespace Loom.Bench.Jobs;
+
+/// <summary>
+/// The producers and the worker of one member. An enqueue takes a place, and a completion frees one in the member that
+/// completed. So the places of all members bound the backlog, and the members need not talk about it.
+/// </summary>
+internal sealed class MemberLoad
+{
+    private static readonly byte[] Payload = new byte[JobLoad.PayloadBytes];
+    private readonly ILoomStore store;
+    private readonly LoomJobs jobs;
+    private readonly SemaphoreSlim places;
+    private readonly CancellationTokenSource stopProducers = new();
+    private readonly CancellationTokenSource stopWorkers = new();
+    private readonly Task producing;
+    private readonly Task working;
+    private long enqueued;
+    private long completed;
+
+    public MemberLoad(ILoomStore store, string queue, int workers, int places)
+    {
+        this.store = store;
+        this.places = new SemaphoreSlim(places);
+        jobs = new LoomJobs(store, queue);
+        working = jobs.RunAsync(CompleteAsync, new JobWorkerOptions { Concurrency = workers }, stopWorkers.Token);
+        producing = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Run(ProduceAsync)));
+    }
+
+    public MemberSample Sample() => new(Stopwatch.GetTimestamp(), Interlocked.Read(ref completed));
+
+    /// <summary>Returns how many jobs this member enqueued.</summary>
+    public async Task<long> StopProducersAsync()
+    {
+        await stopProducers.CancelAsync();
+        await producing;
+        return enqueued;
+    }
+
+    /// <summary>Waits until the queue is empty. Returns how many jobs this member completed.</summary>
+    public async Task<long> StopWorkersAsync()
+    {
+        await JobLoad.UntilAsync(
+            "the end of Loom's backlog",
+            async () => working.IsCompleted || await JobsNode.CountAsync(store, jobs.Keys.Open.All) == 0,
+            CancellationToken.None
+        );
+        await stopWorkers.CancelAsync();
+        await working;
+        return completed;
+    }
+
+    private async Task ProduceAsync()
+    {
+        try
+        {
+            while (true)
+            {
+                await places.WaitAsync(stopProducers.Token);
+                await jobs.EnqueueAsync(Payload);
+                Interlocked.Increment(ref enqueued);
+            }
+        }
+        catch (OperationCanceledException) when (stopProducers.IsCancellationRequested) { }
+    }
+
+    /// <summary>The worker would make this call for an empty handler. Here the job can be counted after it.</summary>
+    private async Task CompleteAsync(JobClaim job, CancellationToken token)
+    {
+        await job.CompleteAsync(CancellationToken.None);
+        Interlocked.Increment(ref completed);
+        places.Release();
+    }
+}
+
+/// <summary>A member's completions at a moment of <see cref="Stopwatch"/>.</summary>
+internal sealed record MemberSample(long Timestamp, long Completed);
