@@ -27,6 +27,7 @@ internal static class MicroBenchmarks
         typeof(RequestWorkBenchmarks),
         typeof(RangeBenchmarks),
         typeof(CallBodiesBenchmarks),
+        typeof(TypedBenchmarks),
     ];
 
     public static int Run(string[] args)

@@ -41,6 +41,9 @@ public sealed class FencedStore
     /// <summary>What each write shows.</summary>
     public FencingToken Token => fence.Token;
 
+    /// <summary>The store behind the fence, for the reads and leases of typed writes.</summary>
+    internal ILoomStore Unfenced => store;
+
     /// <summary>Puts a value; returns its revision.</summary>
     /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
     public async ValueTask<Revision> PutAsync(

@@ -236,6 +236,24 @@ internal static class ErrorTable
             "An application reads its configuration from a prefix. A key or value there is not UTF-8 text, or what listens for changes in the application has failed.",
             "Put text there, or keep binary values under another prefix. Mend the listener that the message names."
         ),
+        new(
+            LoomErrorCode.UniqueViolation,
+            "unique value taken",
+            "Another record of the map has this value of a unique index. Nothing was applied.",
+            "Choose another value, or change that record first. If that record does not have the value, call LoomIndex.RebuildAsync."
+        ),
+        new(
+            LoomErrorCode.Conflict,
+            "conflict",
+            "An update was tried again and again, and other writers always changed the record first. Nothing was applied.",
+            "Try again, or spread the writes over more keys."
+        ),
+        new(
+            LoomErrorCode.UnreadableRecord,
+            "unreadable record",
+            "A stored key or value cannot be read as the type that the caller asks for.",
+            "Read it with the type and serializer that wrote it, or replace it."
+        ),
     ];
 
     private static readonly Dictionary<LoomErrorCode, LoomError> ByCode = All.ToDictionary(error => error.Code);

@@ -202,4 +202,13 @@ public enum LoomErrorCode
 
     /// <summary>A key or value under the prefix of a configuration is no text.</summary>
     InvalidConfiguration = 1072,
+
+    /// <summary>Another record of the map has this value of a unique index. Nothing was applied.</summary>
+    UniqueViolation = 1090,
+
+    /// <summary>Other writers changed the record first, again and again. Nothing was applied.</summary>
+    Conflict = 1091,
+
+    /// <summary>A stored key or value cannot be read as the type that the caller asks for.</summary>
+    UnreadableRecord = 1092,
 }

@@ -21,7 +21,9 @@ internal sealed class Samples
         from type in assembly.GetExportedTypes()
         where !type.IsAbstract && (type.IsEnum || IsRecord(type))
         orderby type.FullName
-        select type;
+        select type.IsGenericTypeDefinition
+            ? type.MakeGenericType([.. type.GetGenericArguments().Select(_ => typeof(string))])
+            : type;
 
     public object? Of(Type type, int depth = 0)
     {

@@ -164,6 +164,9 @@ internal static class EtcdError
             or LoomErrorCode.TargetExists
             or LoomErrorCode.FenceLost
             or LoomErrorCode.ClaimLost
+            or LoomErrorCode.UniqueViolation
+            or LoomErrorCode.Conflict
+            or LoomErrorCode.UnreadableRecord
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),
 
             // Of a newer version.

@@ -1,0 +1,86 @@
+using System.Diagnostics;
+
+namespace Loom.Store.Typed;
+
+/// <summary>
+/// The attempts of one call that reads, decides and writes under a condition. The caller makes another attempt only
+/// when the store has said that the last one changed nothing. An unknown outcome is an exception, and ends the call.
+/// </summary>
+internal sealed class Attempts(ILoomStore store, TimeSpan patience, CancellationToken ct) : IDisposable
+{
+    public static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(30);
+
+    private const int LossesWithoutPause = 2;
+    private const int LongestPauseMilliseconds = 50;
+
+    private readonly long began = Stopwatch.GetTimestamp();
+    private readonly KeyTurns turns = KeyTurns.Of(store);
+    private readonly List<string> held = [];
+    private int losses;
+
+    /// <summary>This replica has applied all that was acknowledged before the call.</summary>
+    private bool isFresh;
+
+    private TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (patience - Stopwatch.GetElapsedTime(began)).Ticks));
+
+    /// <summary>Takes the turn of a key until this is disposed. True: the call had to wait.</summary>
+    public async ValueTask<bool> QueueAsync(string key)
+    {
+        bool waited = await turns.EnterAsync(key, Left, ct).ConfigureAwait(false);
+        held.Add(key);
+        return waited;
+    }
+
+    /// <summary>
+    /// Decides on what this replica has. A write needs no barrier, because its condition finds a stale read out. A
+    /// decision against writing (an exception, or null) has no such check, so it counts only after a barrier.
+    /// </summary>
+    public async ValueTask<TPlan> DecideAsync<TPlan>(Func<TPlan> decide)
+    {
+        ct.ThrowIfCancellationRequested();
+        if (!isFresh)
+        {
+            try
+            {
+                if (decide() is { } plan)
+                {
+                    return plan;
+                }
+            }
+            catch (Exception exception) when (exception is not OperationCanceledException)
+            {
+                // If the reason still holds, the second decision throws it again.
+            }
+
+            await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+            isFresh = true;
+        }
+
+        return decide();
+    }
+
+    /// <summary>Another writer came first. Returns when the next attempt may begin.</summary>
+    /// <exception cref="LoomException">Conflict: the patience has run out.</exception>
+    public async ValueTask LoseAsync(string key)
+    {
+        // The answer came when this replica had applied the attempt, so it has the winner's write, too.
+        losses++;
+        if (Left == TimeSpan.Zero && losses > LossesWithoutPause)
+        {
+            throw TypedFaults.Conflict(key, losses);
+        }
+
+        if (losses > LossesWithoutPause)
+        {
+            // Pauses of random length keep processes from losing in step.
+            await Task.Delay(Random.Shared.Next(1, Math.Min(2 * losses, LongestPauseMilliseconds)), ct)
+                .ConfigureAwait(false);
+        }
+    }
+
+    public void Dispose()
+    {
+        held.ForEach(turns.Leave);
+        held.Clear();
+    }
+}

@@ -1,0 +1,45 @@
+using static Loom.Store.Conditions;
+
+namespace Loom.Store.Typed;
+
+/// <summary>
+/// The entries of one index. The key of an entry is the indexed value, followed by the record's id unless the index is
+/// unique. Its value is the record's id, and its lease is the record's lease.
+/// </summary>
+/// <param name="Name">The name of the index.</param>
+/// <param name="Prefix">What the keys of all entries begin with.</param>
+/// <param name="IsUnique">Two records cannot have the same value.</param>
+/// <param name="Select">The indexed value of a record as text; null: the record is not in the index.</param>
+internal sealed record IndexLayout<TValue>(string Name, string Prefix, bool IsUnique, Func<TValue, string?> Select)
+{
+    public string? EntryOf(string id, TValue value) =>
+        Select(value) is { } text ? Prefix + text + KeyFormat.Separator + (IsUnique ? "" : id) : null;
+
+    /// <summary>
+    /// The entry of a stored record. The record may be older than the index, and make the selector throw. Then it has
+    /// no entry, and must not stop the write that mends it.
+    /// </summary>
+    public string? EntryOfStored(string id, TValue value)
+    {
+        try
+        {
+            return EntryOf(id, value);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Deletes the entry of a record. The record may be older than a unique index. Then the entry may belong to
+    /// another record, and must stay.
+    /// </summary>
+    public Operation Delete(string entry, string id)
+    {
+        DeleteOperation delete = new(KeyText.Single(entry));
+        return IsUnique
+            ? new NestedOperation(new Transaction([Value(delete.Range) == KeyText.Bytes(id)], [delete], []))
+            : delete;
+    }
+}

@@ -1,0 +1,79 @@
+using System.Globalization;
+
+namespace Loom.Store.Typed;
+
+/// <summary>
+/// One part of a key as text. This is a stored format (docs/records.md): a change here loses the records of users.
+/// </summary>
+internal static class KeyPart
+{
+    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
+    private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
+
+    public static bool Supports(Type type) =>
+        IsInteger(type)
+        || type == typeof(string)
+        || type == typeof(bool)
+        || type == typeof(Guid)
+        || type == typeof(DateOnly)
+        || type == typeof(DateTimeOffset);
+
+    public static string Write(Type type, object? part)
+    {
+        // All integers have one form, so the literal 7 may stand for a long.
+        if (part is null || (part.GetType() != type && !(IsInteger(type) && IsInteger(part.GetType()))))
+        {
+            throw new ArgumentException(
+                $"A part of the key is {part?.GetType().Name ?? "null"}. Give a {type.Name}.",
+                nameof(part)
+            );
+        }
+
+        return part switch
+        {
+            string text => Escape(text),
+            bool flag => flag ? "true" : "false",
+            Guid guid => guid.ToString("D"),
+            DateOnly day => day.ToString("O", Invariant),
+            DateTimeOffset time => time.UtcDateTime.ToString(TimeFormat, Invariant),
+            _ when Convert.GetTypeCode(part) == TypeCode.UInt64 => Convert
+                .ToUInt64(part, Invariant)
+                .ToString("D20", Invariant),
+            _ => WriteSigned(Convert.ToInt64(part, Invariant)),
+        };
+    }
+
+    public static object Read(Type type, string text) =>
+        type == typeof(string) ? Unescape(text)
+        : type == typeof(bool) ? bool.Parse(text)
+        : type == typeof(Guid) ? Guid.ParseExact(text, "D")
+        : type == typeof(DateOnly) ? DateOnly.ParseExact(text, "O", Invariant)
+        : type == typeof(DateTimeOffset)
+            ? DateTimeOffset.ParseExact(text, TimeFormat, Invariant, DateTimeStyles.AssumeUniversal)
+        : ReadInteger(type, text);
+
+    /// <summary>Enums are integers here.</summary>
+    private static bool IsInteger(Type type) => Type.GetTypeCode(type) is >= TypeCode.SByte and <= TypeCode.UInt64;
+
+    /// <summary>A minus sorts before all digits. The distance from the smallest number rises with the number.</summary>
+    private static string WriteSigned(long number) =>
+        number >= 0 ? number.ToString("D20", Invariant) : "-" + (number - long.MinValue).ToString("D19", Invariant);
+
+    private static object ReadInteger(Type type, string text)
+    {
+        object wide = text.StartsWith('-')
+            ? (object)(long.Parse(text.AsSpan(1), NumberStyles.None, Invariant) + long.MinValue)
+            : ulong.Parse(text, NumberStyles.None, Invariant);
+        object number = Convert.ChangeType(wide, Type.GetTypeCode(type), Invariant);
+        return type.IsEnum ? Enum.ToObject(type, number) : number;
+    }
+
+    /// <summary>Frees the character 0 for the separator, and keeps the order.</summary>
+    private static string Escape(string text) =>
+        text.Replace("\u0001", "\u0001\u0002", StringComparison.Ordinal)
+            .Replace("\0", "\u0001\u0001", StringComparison.Ordinal);
+
+    private static string Unescape(string text) =>
+        text.Replace("\u0001\u0001", "\0", StringComparison.Ordinal)
+            .Replace("\u0001\u0002", "\u0001", StringComparison.Ordinal);
+}

@@ -1,0 +1,157 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Typed;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Typed records in the order of their keys, with indexes. All that a map stores lies under its name and a slash. Making
+/// a map costs no call to the cluster, and it needs no disposing. Safe from any thread.
+/// </summary>
+/// <remarks>
+/// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each is one transaction
+/// with all its index entries. Every process that writes a map must give it the same serializer and the same indexes.
+/// </remarks>
+/// <typeparam name="TKey">
+/// A string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them. A
+/// DateTimeOffset is kept as UTC.
+/// </typeparam>
+/// <typeparam name="TValue">What the serializer can write and read. A value is never null.</typeparam>
+public sealed partial class LoomMap<
+    [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
+    TValue
+> : LoomOrder<TKey, TKey, TValue>
+    where TKey : notnull
+{
+    private readonly Writer writer;
+    private readonly MapWriter<TKey, TValue> writes;
+
+    /// <summary>A map whose values are JSON (<see cref="LoomSerializer.Json{T}()"/>).</summary>
+    /// <inheritdoc cref="LoomMap{TKey, TValue}(ILoomStore, string, ILoomSerializer{TValue}, LoomMapOptions)"/>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public LoomMap(ILoomStore store, string name, LoomMapOptions? options = null)
+        : this(store, name, LoomSerializer.Json<TValue>(), options) { }
+
+    /// <summary>A map whose values are JSON, for trimmed and native programs.</summary>
+    /// <inheritdoc cref="LoomMap{TKey, TValue}(ILoomStore, string, ILoomSerializer{TValue}, LoomMapOptions)"/>
+    public LoomMap(ILoomStore store, string name, JsonTypeInfo<TValue> type, LoomMapOptions? options = null)
+        : this(store, name, LoomSerializer.Json(type), options) { }
+
+    /// <summary>A map with a serializer of your choice, such as <see cref="LoomSerializer.MessagePack{T}"/>.</summary>
+    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r, i or c.</exception>
+    /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
+    public LoomMap(ILoomStore store, string name, ILoomSerializer<TValue> serializer, LoomMapOptions? options = null)
+        : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
+
+    private LoomMap(Writer writer, MapLayout<TKey, TValue> layout)
+        : base(new Selection<TKey, TValue>(writer.Store, layout, null), layout.Keys)
+    {
+        this.writer = writer;
+        writes = new MapWriter<TKey, TValue>(layout, writer);
+    }
+
+    /// <summary>The name of the map.</summary>
+    public string Name => Layout.Name;
+
+    internal MapLayout<TKey, TValue> Layout => Source.Map;
+
+    internal ILoomStore Store => Source.Store;
+
+    /// <summary>
+    /// Adds an index. Add all of them before the first write of this object, and 16 at most. If the map has records
+    /// already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once.
+    /// </summary>
+    /// <param name="name">The name of the index in the store, without a slash.</param>
+    /// <param name="select">The indexed value. It must depend on the record alone. Null leaves the record out.</param>
+    /// <param name="unique">Refuse a write that gives two records the same value (UniqueViolation).</param>
+    /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
+    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(string name, Func<TValue, TBy?> select, bool unique = false)
+    {
+        ArgumentNullException.ThrowIfNull(select);
+        KeyFormat format = new(typeof(TBy));
+        IndexLayout<TValue> index = Layout.AddIndex(name, unique, value =>
+            select(value) is { } by ? format.Write(by) : null
+        );
+        return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format, writer);
+    }
+
+    /// <summary>
+    /// The same map with the same indexes, whose writes stand under a fence. They throw
+    /// <see cref="FenceLostException"/> and change nothing once the lock is lost.
+    /// </summary>
+    /// <param name="fence">For example <see cref="LockHandle.Store"/>.</param>
+    public LoomMap<TKey, TValue> Under(FencedStore fence) => new(Writer.Of(fence), Layout);
+
+    /// <summary>Reads this replica, now. Returns the default of the type if the key is missing.</summary>
+    /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
+    public TValue? Get(TKey key)
+    {
+        string id = Layout.IdOf(key);
+        KeyValue? pair = Store.Get(Layout.KeyOf(id));
+        return Layout.ReadNewest(Store, id, ref pair);
+    }
+
+    /// <summary>Reads this replica, now, with the revision of the record. Returns null if the key is missing.</summary>
+    /// <inheritdoc cref="Get"/>
+    public LoomRecord<TKey, TValue>? GetRecord(TKey key)
+    {
+        string id = Layout.IdOf(key);
+        KeyValue? pair = Store.Get(Layout.KeyOf(id));
+        TValue? value = Layout.ReadNewest(Store, id, ref pair);
+        return pair is null ? null : new(key, value!, new Revision(pair.ModRevision));
+    }
+
+    /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>
+    /// <inheritdoc cref="Get"/>
+    public async ValueTask<TValue?> GetAsync(
+        TKey key,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken = default
+    )
+    {
+        string id = Layout.IdOf(key);
+        KeyValue? pair = await Store.GetAsync(Layout.KeyOf(id), consistency, cancellationToken).ConfigureAwait(false);
+        return Layout.ReadNewest(Store, id, ref pair);
+    }
+
+    /// <summary>
+    /// Every change of the records, in order, with the promises and errors of
+    /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with
+    /// UnreadableRecord.
+    /// </summary>
+    /// <param name="from">The first revision; 0, the default: the changes after this call.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(
+        Revision from = default,
+        CancellationToken cancellationToken = default
+    ) =>
+        new TypedWatch<TKey, TValue>(pair => Layout.ReadKey(Layout.IdOf(pair)), ReadWatched).Open(
+            Store,
+            KeyText.Prefix(Layout.RecordPrefix),
+            from,
+            cancellationToken
+        );
+
+    private static MapLayout<TKey, TValue> Describe(
+        string name,
+        ILoomSerializer<TValue> serializer,
+        LoomMapOptions options
+    )
+    {
+        KeyFormat keys = new(typeof(TKey));
+        return new MapLayout<TKey, TValue>(name, keys, keys.Read<TKey>, serializer, options);
+    }
+
+    private TValue ReadWatched(KeyValue pair, long revision)
+    {
+        try
+        {
+            return Layout.ReadValue(Store, Layout.IdOf(pair), pair, revision);
+        }
+        catch (LoomException fault) when (fault.Code == LoomErrorCode.Compacted)
+        {
+            // The chunks of the value are history, too. The reader gets the exception that it knows from watches.
+            throw new WatchCompactedException(fault.Message, Store.Status.CompactRevision);
+        }
+    }
+}

@@ -1,0 +1,168 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Loom.Store.Typed;
+
+/// <summary>
+/// Where a map keeps what, and how it reads it. An <em>id</em> is a key of the map as text (<see cref="KeyFormat"/>).
+/// <c>NAME/r/id</c> is a record, <c>NAME/i/INDEX/…</c> an entry of an index, and <c>NAME/c/id…</c> a chunk.
+/// </summary>
+internal sealed class MapLayout<TKey, TValue>
+{
+    /// <summary>With the chunks of a value, the operations on so many indexes fit into one transaction.</summary>
+    private const int MaxIndexes = 16;
+
+    private readonly Lock gate = new();
+    private readonly List<IndexLayout<TValue>> indexes = [];
+    private readonly Func<string, TKey> readKey;
+    private volatile bool isWritten;
+
+    public MapLayout(
+        string name,
+        KeyFormat keys,
+        Func<string, TKey> readKey,
+        ILoomSerializer<TValue> serializer,
+        LoomMapOptions options
+    )
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(serializer);
+        options.Check();
+
+        // Otherwise the map 'a/r' would lie among the records of the map 'a'.
+        if (name.Split('/').Any(part => part is "" or "r" or "i" or "c"))
+        {
+            throw new ArgumentException(
+                $"'{name}' cannot be the name of a map. No part between slashes may be empty, 'r', 'i' or 'c'. Use a name such as 'shop/orders'.",
+                nameof(name)
+            );
+        }
+
+        (Name, Keys, Serializer, RecordPrefix) = (name, keys, serializer, name + "/r/");
+        (ChunkBytes, Patience) = (options.ChunkBytes, options.Patience);
+        this.readKey = readKey;
+    }
+
+    public string Name { get; }
+
+    public string RecordPrefix { get; }
+
+    public KeyFormat Keys { get; }
+
+    public ILoomSerializer<TValue> Serializer { get; }
+
+    public int ChunkBytes { get; }
+
+    public TimeSpan Patience { get; }
+
+    /// <summary>The indexes that a write must keep. From now on none can be added.</summary>
+    public IReadOnlyList<IndexLayout<TValue>> IndexesForWrite()
+    {
+        if (!isWritten)
+        {
+            lock (gate)
+            {
+                isWritten = true;
+            }
+        }
+
+        return indexes;
+    }
+
+    public IndexLayout<TValue> AddIndex(string name, bool isUnique, Func<TValue, string?> select)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        lock (gate)
+        {
+            if (name.Contains('/', StringComparison.Ordinal) || indexes.Exists(index => index.Name == name))
+            {
+                throw new ArgumentException(
+                    $"'{name}' cannot be the name of an index of the map '{Name}'. Use a new name without a slash.",
+                    nameof(name)
+                );
+            }
+
+            if (isWritten || indexes.Count == MaxIndexes)
+            {
+                throw new InvalidOperationException(
+                    $"The index '{name}' cannot be added to the map '{Name}'. Add all indexes before the first write, and {MaxIndexes} at most."
+                );
+            }
+
+            indexes.Add(new IndexLayout<TValue>(name, $"{Name}/i/{name}/", isUnique, select));
+            return indexes[^1];
+        }
+    }
+
+    public string IdOf(TKey key) => Keys.Write(key);
+
+    public string IdOf(KeyValue record) => KeyText.Of(record.Key)[RecordPrefix.Length..];
+
+    public byte[] KeyOf(string id) => KeyText.Bytes(RecordPrefix + id);
+
+    public Chunks ChunksOf(string id) => new($"{Name}/c/{id}{KeyFormat.Separator}");
+
+    /// <summary>A small value that looks like a head goes into a chunk, so no value is ever taken for a head.</summary>
+    public bool NeedsChunks(byte[] value) => value.Length > ChunkBytes || Chunks.IsHead(value);
+
+    public TKey ReadKey(string id)
+    {
+        try
+        {
+            return readKey(id);
+        }
+        catch (Exception exception) when (exception is FormatException or OverflowException)
+        {
+            throw TypedFaults.Unreadable(RecordPrefix + id, typeof(TKey), exception);
+        }
+    }
+
+    /// <summary>The value of a record that stood at a revision.</summary>
+    public TValue ReadValue(ILoomStore store, string id, KeyValue record, long revision) =>
+        TryReadValue(store, id, record, revision, out TValue? value)
+            ? value
+            : throw TypedFaults.ChunksMissing(RecordPrefix + id);
+
+    /// <summary>The value of a record that was the newest a moment ago. The record may be replaced by a newer one.</summary>
+    /// <returns>The default of the type, if <paramref name="record"/> is null afterwards.</returns>
+    public TValue? ReadNewest(ILoomStore store, string id, ref KeyValue? record)
+    {
+        if (record is null)
+        {
+            return default;
+        }
+
+        if (TryReadValue(store, id, record, 0, out TValue? value))
+        {
+            return value;
+        }
+
+        // A write took the chunks away after the head was read. Read both at one revision.
+        RangeResult now = store.Range(new RangeQuery(KeyRange.Single(record.Key)));
+        record = now.Pairs is [{ } newest] ? newest : null;
+        return record is null ? default : ReadValue(store, id, record, now.Revision.Number);
+    }
+
+    private bool TryReadValue(
+        ILoomStore store,
+        string id,
+        KeyValue record,
+        long revision,
+        [MaybeNullWhen(false)] out TValue value
+    )
+    {
+        ReadOnlyMemory<byte> bytes = record.Value;
+        if (Chunks.IsHead(bytes))
+        {
+            if (ChunksOf(id).Read(store, bytes, revision) is not { } whole)
+            {
+                value = default;
+                return false;
+            }
+
+            bytes = whole;
+        }
+
+        value = Serializer.Read(RecordPrefix + id, bytes);
+        return true;
+    }
+}

@@ -1,0 +1,137 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using static Loom.Store.Conditions;
+
+namespace Loom.Store.Typed;
+
+/// <summary>Records outside of a map: one key, and the serializer's bytes as its value.</summary>
+internal static class PlainRecords
+{
+    private const int KeyBufferBytes = 512;
+    private const int KeptValueBytes = 64 << 10;
+
+    [ThreadStatic]
+    private static Buffers? spare;
+
+    /// <summary>Reads without a copy of key or value on the heap.</summary>
+    public static T? Get<T>(ILoomStore store, string key, ILoomSerializer<T> serializer, out long revision)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentNullException.ThrowIfNull(key);
+
+        // Taken away while they are used: the serializer is the caller's code, and may read, too.
+        Buffers buffers = spare ?? new Buffers();
+        spare = null;
+        ReadOnlyMemory<byte> bytes = KeyText.Strict.TryGetBytes(key, buffers.Key, out int length)
+            ? buffers.Key.AsMemory(0, length)
+            : KeyText.Bytes(key);
+        buffers.Value.ResetWrittenCount();
+        T? value = store.TryGet(bytes, buffers.Value, out revision)
+            ? serializer.Read(key, buffers.Value.WrittenMemory)
+            : default;
+        spare = buffers.Value.Capacity <= KeptValueBytes ? buffers : null;
+        return value;
+    }
+
+    public static LoomRecord<string, T>? GetRecord<T>(ILoomStore store, string key, ILoomSerializer<T> serializer)
+    {
+        T? value = Get(store, key, serializer, out long revision);
+        return revision == 0 ? null : new LoomRecord<string, T>(key, value!, new Revision(revision));
+    }
+
+    public static async ValueTask<T?> GetAsync<T>(
+        ILoomStore store,
+        string key,
+        ILoomSerializer<T> serializer,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        KeyValue? pair = await store.GetAsync(KeyText.Bytes(key), consistency, ct).ConfigureAwait(false);
+        return pair is null ? default : serializer.Read(key, pair.Value);
+    }
+
+    public static ValueTask<Revision> PutAsync(
+        Writer writer,
+        string key,
+        byte[] value,
+        TimeSpan timeToLive,
+        CancellationToken ct
+    )
+    {
+        byte[] bytes = KeyText.Bytes(key);
+        return SharedLeases.Of(writer.Store).WriteAsync(timeToLive, id => writer.PutAsync(bytes, value, id, ct), ct);
+    }
+
+    /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
+    public static async ValueTask<bool> DeleteAsync(Writer writer, string key, CancellationToken ct)
+    {
+        Transaction delete = new([Exists(KeyText.Bytes(key))], [new DeleteOperation(KeyText.Single(key))], []);
+        return (await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
+    }
+
+    public static async ValueTask<T?> UpdateAsync<T>(
+        Writer writer,
+        string key,
+        Func<T?, T?> update,
+        ILoomSerializer<T> serializer,
+        CancellationToken ct
+    )
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(update);
+        using Attempts attempts = new(writer.Store, Attempts.DefaultPatience, ct);
+        await attempts.QueueAsync(key).ConfigureAwait(false);
+        while (true)
+        {
+            (Transaction write, T? value) = await attempts
+                .DecideAsync(() => PlanUpdate(writer.Store, key, update, serializer))
+                .ConfigureAwait(false);
+            if ((await writer.TransactAsync(write, ct).ConfigureAwait(false)).Succeeded)
+            {
+                return value;
+            }
+
+            await attempts.LoseAsync(key).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The write of the new value, under the condition that the key is still as it was read.</summary>
+    public static (Transaction Write, T? Value) PlanUpdate<T>(
+        ILoomStore store,
+        string key,
+        Func<T?, T?> update,
+        ILoomSerializer<T> serializer
+    )
+    {
+        byte[] bytes = KeyText.Bytes(key);
+        KeyValue? old = store.Get(bytes);
+        T? value = update(old is null ? default : serializer.Read(key, old.Value));
+        Operation write = value is null
+            ? new DeleteOperation(KeyRange.Single(bytes))
+            : new PutOperation(bytes, serializer.Write(value)) { Lease = old?.Lease ?? 0 };
+        return (new Transaction([ModRevision(bytes) == (old?.ModRevision ?? 0)], [write], []), value);
+    }
+
+    public static ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct) =>
+        UpdateAsync(writer, key, old => checked(old + amount), Number.Instance, ct);
+
+    private sealed class Buffers
+    {
+        public byte[] Key { get; } = new byte[KeyBufferBytes];
+
+        public ArrayBufferWriter<byte> Value { get; } = new();
+    }
+
+    /// <summary>Decimal text, which is also the JSON of the number.</summary>
+    private sealed class Number : ILoomSerializer<long>
+    {
+        public static readonly Number Instance = new();
+
+        public byte[] Serialize(long value) => Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture));
+
+        public long Deserialize(ReadOnlyMemory<byte> bytes) => long.Parse(bytes.Span, CultureInfo.InvariantCulture);
+    }
+}

@@ -1,0 +1,61 @@
+namespace Loom.Store.Typed;
+
+/// <summary>What a query reads: a range of the records of a map, or of the entries of one of its indexes.</summary>
+internal sealed record Selection<TKey, TValue>(
+    ILoomStore Store,
+    MapLayout<TKey, TValue> Map,
+    IndexLayout<TValue>? Index
+)
+{
+    public string Prefix => Index?.Prefix ?? Map.RecordPrefix;
+
+    public KeyRange Range { get; init; }
+
+    public bool IsDescending { get; init; }
+
+    public ReadConsistency Consistency { get; init; } = ReadConsistency.Linearizable;
+
+    /// <summary>The revision to read; 0: the newest that the consistency gives.</summary>
+    public Revision At { get; init; }
+
+    /// <summary>Waits until this replica may answer, and returns the revision to read.</summary>
+    public async ValueTask<Revision> PinAsync(CancellationToken ct)
+    {
+        RangeResult now = await Store
+            .RangeAsync(
+                new RangeQuery(KeyRange.Single(Range.Start)) { CountOnly = true },
+                At.Number > 0 ? ReadConsistency.AtLeast(At) : Consistency,
+                ct
+            )
+            .ConfigureAwait(false);
+        return At.Number > 0 ? At : now.Revision;
+    }
+
+    public IEnumerable<KeyValue> Pairs(Revision at, int expected) =>
+        Scan.Pairs(Store, Range, at.Number, IsDescending, expected);
+
+    /// <summary>The record of a pair of the range. Null: the pair is a stale entry of an index.</summary>
+    /// <param name="pair">A record, or an entry of the index.</param>
+    /// <param name="at">The revision of the pair.</param>
+    /// <param name="bytes">About the size of the value.</param>
+    public LoomRecord<TKey, TValue>? Read(KeyValue pair, Revision at, out int bytes)
+    {
+        string id = Index is null ? Map.IdOf(pair) : KeyText.Of(pair.Value);
+        KeyValue? record =
+            Index is null ? pair
+            : Store.Range(new RangeQuery(KeyRange.Single(Map.KeyOf(id))) { Revision = at.Number }).Pairs is [{ } found]
+                ? found
+            : null;
+        bytes = record is null ? 0 : Chunks.LengthOf(record.Value);
+        if (record is null)
+        {
+            return null;
+        }
+
+        // A process that does not know the index leaves its entries behind. They must not give wrong records.
+        TValue value = Map.ReadValue(Store, id, record, at.Number);
+        return Index is null || Index.EntryOfStored(id, value) == KeyText.Of(pair.Key)
+            ? new LoomRecord<TKey, TValue>(Map.ReadKey(id), value, new Revision(record.ModRevision))
+            : null;
+    }
+}

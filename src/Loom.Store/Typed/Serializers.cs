@@ -1,0 +1,61 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using MessagePack;
+using MessagePack.Resolvers;
+
+namespace Loom.Store.Typed;
+
+/// <summary>What all typed calls ask of a serializer.</summary>
+internal static class Serializers
+{
+    public static byte[] Write<T>(this ILoomSerializer<T> serializer, T value) =>
+        value is null
+            ? throw new ArgumentNullException(nameof(value), "A record cannot be null. Delete its key instead.")
+            : serializer.Serialize(value);
+
+    public static T Read<T>(this ILoomSerializer<T> serializer, string key, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return serializer.Deserialize(bytes);
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            throw TypedFaults.Unreadable(key, typeof(T), exception);
+        }
+    }
+}
+
+internal sealed class JsonValues<T>(JsonTypeInfo<T> type) : ILoomSerializer<T>
+{
+    public byte[] Serialize(T value) => JsonSerializer.SerializeToUtf8Bytes(value, type);
+
+    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
+        JsonSerializer.Deserialize(bytes.Span, type) ?? throw new JsonException("The value is null.");
+}
+
+internal sealed class MessagePackValues<T> : ILoomSerializer<T>
+{
+    // Any client of the cluster may have written the bytes.
+    private readonly MessagePackSerializerOptions options = ContractlessStandardResolver.Options.WithSecurity(
+        MessagePackSecurity.UntrustedData
+    );
+
+    public byte[] Serialize(T value) => MessagePackSerializer.Serialize(value, options);
+
+    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
+        MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
+}
+
+/// <summary>Bytes stay bytes. As JSON they would be base64, which a caller of the untyped calls does not expect.</summary>
+internal sealed class RawBytes : ILoomSerializer<byte[]>, ILoomSerializer<ReadOnlyMemory<byte>>
+{
+    public byte[] Serialize(byte[] value) => [.. value];
+
+    public byte[] Serialize(ReadOnlyMemory<byte> value) => value.ToArray();
+
+    byte[] ILoomSerializer<byte[]>.Deserialize(ReadOnlyMemory<byte> bytes) => bytes.ToArray();
+
+    ReadOnlyMemory<byte> ILoomSerializer<ReadOnlyMemory<byte>>.Deserialize(ReadOnlyMemory<byte> bytes) =>
+        bytes.ToArray();
+}

@@ -1,0 +1,158 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Loom.Raft;
+
+namespace Loom.Store.Typed;
+
+/// <summary>
+/// Leases for puts with a time to live. Puts that end at about the same time share one. A lease for each put would
+/// double the writes, and a cluster holds only 500,000.
+/// </summary>
+/// <remarks>Each view of a user has its own: a user may use a lease only with rights to all of its keys.</remarks>
+internal sealed class SharedLeases(ILoomStore store)
+{
+    /// <summary>The keys of a lease are deleted in one step, for which all writes wait.</summary>
+    public const int MaxPuts = 1000;
+
+    /// <summary>Beyond this the oldest lease is not shared any more. It still ends on time.</summary>
+    private const int MaxKnown = 1024;
+
+    private const int MaxTries = 3;
+
+    private static readonly ConditionalWeakTable<ILoomStore, SharedLeases> OfStores = [];
+
+    private readonly Lock gate = new();
+    private readonly List<Shared> known = [];
+
+    public static SharedLeases Of(ILoomStore store) => OfStores.GetValue(store, static own => new SharedLeases(own));
+
+    /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
+    public async ValueTask<T> WriteAsync<T>(TimeSpan timeToLive, Func<long, ValueTask<T>> write, CancellationToken ct)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        for (int tries = 1; ; tries++)
+        {
+            ct.ThrowIfCancellationRequested();
+            Shared lease = Take(timeToLive.TotalSeconds);
+            long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
+            try
+            {
+                return await write(id).ConfigureAwait(false);
+            }
+            catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
+            {
+                // The lease was revoked, or it ended while the write waited. Nothing was applied.
+                Forget(lease);
+            }
+        }
+    }
+
+    /// <summary>
+    /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
+    /// slack away from all others, whatever times the callers ask for.
+    /// </summary>
+    private Shared Take(double seconds)
+    {
+        double slack = Math.Max(1, seconds / 100);
+        long clusterTime = ClusterTime();
+        long now = Stopwatch.GetTimestamp();
+        lock (gate)
+        {
+            Shared? lease = known.FindLast(one =>
+                one.Left(now, clusterTime) is var left && left >= seconds && left <= Math.Ceiling(seconds + (2 * slack))
+            );
+            if (lease is null)
+            {
+                known.RemoveAll(one => one.Left(now, clusterTime) <= 0);
+                if (known.Count == MaxKnown)
+                {
+                    known.RemoveAt(0);
+                }
+
+                known.Add(lease = new Shared(Math.Ceiling(seconds + slack), now, GrantAsync));
+            }
+
+            if (++lease.Puts == MaxPuts)
+            {
+                known.Remove(lease);
+            }
+
+            return lease;
+        }
+    }
+
+    /// <summary>No caller's token cancels it: others wait for the same grant. The store's timeout bounds it.</summary>
+    private async Task<long> GrantAsync(Shared lease)
+    {
+        try
+        {
+            // The store refuses what is too long, with its own message.
+            TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
+            LeaseGrant grant = await store.Leases.GrantAsync(time).ConfigureAwait(false);
+            long clusterTime = ClusterTime();
+            lock (gate)
+            {
+                lease.GrantedAt = clusterTime;
+            }
+
+            return grant.Id;
+        }
+        catch (Exception exception)
+        {
+            Forget(lease);
+            if (exception is LoomException { Outcome: WriteOutcome.Unknown } unknown)
+            {
+                throw TypedFaults.NotSent("the lease for the time to live", unknown);
+            }
+
+            throw;
+        }
+    }
+
+    private long ClusterTime()
+    {
+        RaftNodeStatus raft = store.Status.Raft;
+        return Math.Max(raft.LogTime, raft.ClusterTime);
+    }
+
+    private void Forget(Shared lease)
+    {
+        lock (gate)
+        {
+            known.Remove(lease);
+        }
+    }
+
+    private sealed class Shared
+    {
+        private readonly long askedAt;
+
+        public Shared(double seconds, long askedAt, Func<Shared, Task<long>> grant)
+        {
+            this.askedAt = askedAt;
+            Seconds = seconds;
+            Id = new Lazy<Task<long>>(() => grant(this));
+        }
+
+        public double Seconds { get; }
+
+        /// <summary>Lazy, so that the grant does not begin under the lock.</summary>
+        public Lazy<Task<long>> Id { get; }
+
+        public int Puts { get; set; }
+
+        /// <summary>Cluster time, ns; null while the grant is under way.</summary>
+        public long? GrantedAt { get; set; }
+
+        /// <summary>
+        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the stopwatch is on the
+        /// safe side. It misses a suspended machine and a clock that a test moves: cluster time shows those.
+        /// </summary>
+        public double Left(long now, long clusterTime) =>
+            Seconds
+            - Math.Max(
+                Stopwatch.GetElapsedTime(askedAt, now).TotalSeconds,
+                (clusterTime - (GrantedAt ?? clusterTime)) / 1e9
+            );
+    }
+}

@@ -1,0 +1,158 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Typed;
+
+namespace Loom.Store;
+
+/// <summary>
+/// String keys and typed values on a store. A key is its UTF-8 bytes, and a value is its JSON and nothing else, so every
+/// client can read both. Durability, visibility and errors are those of <see cref="ILoomStore"/>.
+/// </summary>
+/// <remarks>
+/// Each call has an overload with a <see cref="JsonTypeInfo{T}"/> for trimmed and native programs. The others use
+/// <see cref="LoomSerializer.Json{T}()"/>. Do not write the keys of a <see cref="LoomMap{TKey, TValue}"/> with them.
+/// </remarks>
+public static partial class TypedStoreExtensions
+{
+    /// <summary>Puts a value as JSON; returns its revision. The key stays until it is deleted.</summary>
+    /// <exception cref="LoomException">
+    /// RequestTooLarge: a <see cref="LoomMap{TKey, TValue}"/> takes larger values, in chunks.
+    /// </exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<Revision> PutAsync<T>(
+        this ILoomStore store,
+        string key,
+        T value,
+        CancellationToken cancellationToken = default
+    ) => Writer.Of(store).PutAsync(KeyText.Bytes(key), LoomSerializer.Json<T>().Write(value), 0, cancellationToken);
+
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
+    public static ValueTask<Revision> PutAsync<T>(
+        this ILoomStore store,
+        string key,
+        T value,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => Writer.Of(store).PutAsync(KeyText.Bytes(key), LoomSerializer.Json(type).Write(value), 0, cancellationToken);
+
+    /// <summary>
+    /// Puts a value as JSON that is deleted after a time; returns its revision. It lives at least so long from the call.
+    /// It may live 2 % and 3 s longer, and longer while there is no leader.
+    /// </summary>
+    /// <remarks>Puts that end at about the same time share a lease. Do not revoke or renew it.</remarks>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<Revision> PutAsync<T>(
+        this ILoomStore store,
+        string key,
+        T value,
+        TimeSpan timeToLive,
+        CancellationToken cancellationToken = default
+    ) =>
+        PlainRecords.PutAsync(
+            Writer.Of(store),
+            key,
+            LoomSerializer.Json<T>().Write(value),
+            timeToLive,
+            cancellationToken
+        );
+
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
+    public static ValueTask<Revision> PutAsync<T>(
+        this ILoomStore store,
+        string key,
+        T value,
+        TimeSpan timeToLive,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) =>
+        PlainRecords.PutAsync(
+            Writer.Of(store),
+            key,
+            LoomSerializer.Json(type).Write(value),
+            timeToLive,
+            cancellationToken
+        );
+
+    /// <summary>Changes a JSON value atomically, and returns the new value. The key keeps its time to live.</summary>
+    /// <remarks>
+    /// The function gets the value, or the default of the type if the key is missing. It returns the new value, or null
+    /// to delete the key. It may run several times, so it must have no other effects. At most one of its results is
+    /// written. Its exception ends the call with nothing applied. Callers of one process take turns.
+    /// </remarks>
+    /// <exception cref="OutcomeUnknownException">The change is applied once or not at all. Read the key.</exception>
+    /// <exception cref="LoomException">
+    /// Overloaded: 10,000 callers wait for this key, or this one has waited 30 s. Conflict: other processes came first
+    /// for 30 s. UnreadableRecord. Nothing was applied in these cases.
+    /// </exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<T?> UpdateAsync<T>(
+        this ILoomStore store,
+        string key,
+        Func<T?, T?> update,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json<T>(), cancellationToken);
+
+    /// <inheritdoc cref="UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
+    public static ValueTask<T?> UpdateAsync<T>(
+        this ILoomStore store,
+        string key,
+        Func<T?, T?> update,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json(type), cancellationToken);
+
+    /// <summary>
+    /// Adds to a number atomically, and returns the sum. A missing key counts as 0. The value is decimal text, which
+    /// <c>Get&lt;long&gt;</c> reads. Turns and errors are those of <c>UpdateAsync</c>.
+    /// </summary>
+    /// <exception cref="OverflowException">The sum is no long. Nothing was applied.</exception>
+    public static ValueTask<long> AddAsync(
+        this ILoomStore store,
+        string key,
+        long amount,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.AddAsync(Writer.Of(store), key, amount, cancellationToken);
+
+    /// <summary>Deletes a key. Returns whether it was there.</summary>
+    public static ValueTask<bool> DeleteAsync(
+        this ILoomStore store,
+        string key,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.DeleteAsync(Writer.Of(store), key, cancellationToken);
+
+    /// <summary>
+    /// Builds and runs a transaction that may hold updates and records of maps with indexes. If one of those records
+    /// changes meanwhile, nothing is applied, and the transaction is built again.
+    /// </summary>
+    /// <remarks>
+    /// <paramref name="build"/> may run several times, so it must have no other effects. At most one of its transactions
+    /// is applied. <see cref="TransactionResult.Succeeded"/> is false only if a condition of your own does not hold.
+    /// Turns and errors are those of <c>UpdateAsync</c>.
+    /// </remarks>
+    public static ValueTask<TransactionResult> CommitAsync(
+        this ILoomStore store,
+        Action<TransactionBuilder> build,
+        CancellationToken cancellationToken = default
+    ) => Commit.RunAsync(Writer.Of(store), build, cancellationToken);
+
+    /// <summary>An id that no other call for this key gets, in any process. The first is 1.</summary>
+    /// <remarks>
+    /// One write reserves 100 ids for this store object, so most calls need no network. Ids have gaps, and their order
+    /// between processes says nothing. The key holds the largest reserved id: never delete or lower it. After any error
+    /// it is safe to call again.
+    /// </remarks>
+    public static ValueTask<long> NextIdAsync(
+        this ILoomStore store,
+        string key,
+        CancellationToken cancellationToken = default
+    ) => store.NextIdAsync(key, IdBlocks.DefaultSize, cancellationToken);
+
+    /// <summary>An id that no other call for this key gets, from blocks of the given size (at least 1).</summary>
+    /// <remarks>With a size of 1, each call is a write, and ids rise in the order of the calls in all processes.</remarks>
+    public static ValueTask<long> NextIdAsync(
+        this ILoomStore store,
+        string key,
+        int blockSize,
+        CancellationToken cancellationToken = default
+    ) => IdBlocks.Of(Writer.Of(store).Store).NextAsync(key, blockSize, cancellationToken);
+}

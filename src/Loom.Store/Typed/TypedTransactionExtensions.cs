@@ -1,0 +1,184 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Typed;
+using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Typed writes in a transaction. Each counts as one operation. A transaction may write a record once, and may not move
+/// a unique value from one record to another. Values are not split into chunks here.
+/// </summary>
+/// <remarks>
+/// An update, and a put or delete on a map with indexes, read the old value. They need
+/// <see cref="TypedStoreExtensions.CommitAsync"/>, and throw <see cref="InvalidOperationException"/> elsewhere. The fence
+/// of the transaction counts, not that of the map.
+/// </remarks>
+public static class TypedTransactionExtensions
+{
+    /// <summary>Puts a value as JSON, with a lease or without (0).</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static TransactionBuilder Put<T>(this TransactionBuilder builder, string key, T value, long lease = 0) =>
+        Checked(builder).Put(KeyText.Bytes(key), LoomSerializer.Json<T>().Write(value), lease);
+
+    /// <summary>Puts a value as JSON, with a lease or without (0), in a trimmed or native program.</summary>
+    public static TransactionBuilder Put<T>(
+        this TransactionBuilder builder,
+        string key,
+        T value,
+        JsonTypeInfo<T> type,
+        long lease = 0
+    ) => Checked(builder).Put(KeyText.Bytes(key), LoomSerializer.Json(type).Write(value), lease);
+
+    /// <summary>Deletes a key.</summary>
+    public static TransactionBuilder Delete(this TransactionBuilder builder, string key) =>
+        Checked(builder).Delete(KeyText.Single(key));
+
+    /// <summary>Changes a JSON value as <c>UpdateAsync</c> does. The function runs during this call.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static TransactionBuilder Update<T>(this TransactionBuilder builder, string key, Func<T?, T?> update) =>
+        Update(builder, key, update, LoomSerializer.Json<T>());
+
+    /// <summary>Changes a JSON value as <c>UpdateAsync</c> does, in a trimmed or native program.</summary>
+    public static TransactionBuilder Update<T>(
+        this TransactionBuilder builder,
+        string key,
+        Func<T?, T?> update,
+        JsonTypeInfo<T> type
+    ) => Update(builder, key, update, LoomSerializer.Json(type));
+
+    /// <summary>Puts a record of a map with its index entries, with a lease or without (0).</summary>
+    /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>
+    public static TransactionBuilder Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        this TransactionBuilder builder,
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        TValue value,
+        long lease = 0
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        byte[] bytes = map.Layout.Serializer.Write(value);
+        return map.Layout.IndexesForWrite().Count == 0
+            ? AddBlind(builder, map.Layout, key, RecordPlan.Blind(bytes, lease))
+            : AddSeen(builder, map.Layout, key, "A put on a map with indexes", seen => seen.Put(value, bytes, lease));
+    }
+
+    /// <summary>Deletes a record of a map with its index entries and chunks.</summary>
+    public static TransactionBuilder Delete<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        this TransactionBuilder builder,
+        LoomMap<TKey, TValue> map,
+        TKey key
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        return map.Layout.IndexesForWrite().Count == 0
+            ? AddBlind(builder, map.Layout, key, RecordPlan.Blind(null, 0))
+            : AddSeen(builder, map.Layout, key, "A delete on a map with indexes", seen => seen.Delete());
+    }
+
+    /// <summary>
+    /// Changes a record of a map as <see cref="LoomMap{TKey, TValue}.UpdateAsync"/> does. The function runs during this
+    /// call.
+    /// </summary>
+    /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>
+    public static TransactionBuilder Update<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        this TransactionBuilder builder,
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        Func<TValue?, TValue?> update
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        ArgumentNullException.ThrowIfNull(update);
+        return AddSeen(builder, map.Layout, key, "An update", seen => seen.Update(update, out _));
+    }
+
+    /// <summary>
+    /// Puts a record of a map with its index entries, and adds the condition that the record has the expected revision
+    /// (0: it is missing). It works in every transaction, before <see cref="TransactionBuilder.Otherwise"/>.
+    /// </summary>
+    /// <remarks>
+    /// Check <see cref="TransactionResult.Succeeded"/>. Outside of <c>CommitAsync</c> it is also false if this replica
+    /// is behind, or another record has just taken a unique value. Read again and repeat.
+    /// </remarks>
+    /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>
+    public static TransactionBuilder PutIfUnchanged<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        this TransactionBuilder builder,
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        TValue value,
+        Revision expected
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        string id = map.Layout.IdOf(key);
+        Checked(builder).When(Conditions.ModRevision(map.Layout.KeyOf(id)) == expected);
+        if (Commit.Of(builder) is not null || map.Layout.IndexesForWrite().Count == 0)
+        {
+            return builder.Put(map, key, value);
+        }
+
+        SeenRecord<TKey, TValue> seen = new(map.Layout, map.Store, id);
+        Transaction write = Whole(map.Layout, id, seen.Put(value, map.Layout.Serializer.Write(value), 0));
+        foreach (Compare condition in write.Compares)
+        {
+            builder.When(condition);
+        }
+
+        // Nested under the same conditions: after Otherwise(), the write would break the indexes without them.
+        return builder.Add(Commit.OrRefuse(map.Layout.RecordPrefix + id, write));
+    }
+
+    private static TransactionBuilder Update<T>(
+        TransactionBuilder builder,
+        string key,
+        Func<T?, T?> update,
+        ILoomSerializer<T> serializer
+    )
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        Commit commit = Commit.Require(builder, "An update");
+        return commit.Add(builder, key, PlainRecords.PlanUpdate(commit.Store, key, update, serializer).Write);
+    }
+
+    private static TransactionBuilder AddBlind<TKey, TValue>(
+        TransactionBuilder builder,
+        MapLayout<TKey, TValue> map,
+        TKey key,
+        RecordPlan plan
+    ) => Checked(builder).Nested(Whole(map, map.IdOf(key), plan));
+
+    private static TransactionBuilder AddSeen<TKey, TValue>(
+        TransactionBuilder builder,
+        MapLayout<TKey, TValue> map,
+        TKey key,
+        string what,
+        Func<SeenRecord<TKey, TValue>, RecordPlan> decide
+    )
+    {
+        Commit commit = Commit.Require(builder, what);
+        string id = map.IdOf(key);
+        return commit.Add(builder, map.RecordPrefix + id, Whole(map, id, decide(new(map, commit.Store, id))));
+    }
+
+    private static Transaction Whole<TKey, TValue>(MapLayout<TKey, TValue> map, string id, RecordPlan plan) =>
+        plan.Value is { } value && map.NeedsChunks(value)
+            ? throw TypedFaults.TooLarge(
+                map.RecordPrefix + id,
+                value.Length,
+                map.ChunkBytes,
+                "Write it with LoomMap.PutAsync, which splits it into chunks."
+            )
+            : plan.Whole(map.KeyOf(id), map.ChunksOf(id));
+
+    private static TransactionBuilder Checked(TransactionBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder;
+    }
+}

@@ -1,0 +1,104 @@
+using System.Reflection;
+using System.Text;
+using System.Text.Json.Serialization;
+using Loom.Raft;
+using Loom.Store.Commands;
+using Loom.TestSupport;
+using NUnit.Framework;
+using NUnit.Framework.Constraints;
+
+namespace Loom.Store.Tests.Typed;
+
+public sealed record Item(string Name, int Count);
+
+public sealed record User(string? Email, int Age, string Notes = "");
+
+[JsonSerializable(typeof(Item))]
+internal sealed partial class ShopJson : JsonSerializerContext;
+
+/// <summary>What the tests of typed records share.</summary>
+internal static class Shop
+{
+    public static readonly LoomMapOptions SmallChunks = new() { ChunkBytes = 256 };
+
+    public static RaftException Unknown => new(RaftErrorCode.DeadlineExceeded, "lost", WriteOutcome.Unknown);
+
+    public static Constraint Refused(LoomErrorCode code) =>
+        Throws
+            .InstanceOf<LoomException>()
+            .With.Property(nameof(LoomException.Code))
+            .EqualTo(code)
+            .And.Property(nameof(LoomException.Outcome))
+            .EqualTo(WriteOutcome.NotApplied);
+
+    public static async Task<List<TKey>> KeysAsync<TKey, TValue>(this LoomQuery<TKey, TValue> query)
+    {
+        List<TKey> keys = [];
+        await foreach (LoomRecord<TKey, TValue> record in query.ReadAsync())
+        {
+            keys.Add(record.Key);
+        }
+
+        return keys;
+    }
+
+    public static string[] RawKeys(this ILoomStore store, string prefix = "") =>
+        [
+            .. store
+                .Range(new RangeQuery(KeyRange.Prefix(prefix)))
+                .Pairs.Select(p => Encoding.UTF8.GetString(p.Key.Span)),
+        ];
+
+    /// <summary>Moves cluster time, and ends the leases that are due then.</summary>
+    public static async Task PassAsync(this LoomStore store, ImmediateNode node, TimeSpan time)
+    {
+        node.ClusterTime += time.Ticks * 100;
+        long[] leases = [.. (await store.Leases.ListAsync()).Ids.Order()];
+        await store.Replica.ProposeAsync(new LeaseExpireCommand(node.Status.Term, leases), CancellationToken.None);
+    }
+
+    /// <summary>Runs an action once, right before the next transaction of a process.</summary>
+    public static ILoomStore BeforeFirstTransaction(ILoomStore store, Func<Task> action)
+    {
+        int calls = 0;
+        return OtherProcess.Of(store, call =>
+        {
+            if (call == nameof(ILoomStore.TransactAsync) && calls++ == 0)
+            {
+                action().GetAwaiter().GetResult();
+            }
+        });
+    }
+}
+
+/// <summary>The same store as another process has it: with its own queues, leases and blocks of ids.</summary>
+internal class OtherProcess : DispatchProxy
+{
+    private ILoomStore store = null!;
+    private Action<string>? before;
+
+    /// <summary>If not 0, <c>Get</c> answers as of this revision, until the next barrier or transaction.</summary>
+    public long BehindAt { get; set; }
+
+    public static ILoomStore Of(ILoomStore store, Action<string>? before = null)
+    {
+        ILoomStore proxy = Create<ILoomStore, OtherProcess>();
+        (((OtherProcess)proxy).store, ((OtherProcess)proxy).before) = (store, before);
+        return proxy;
+    }
+
+    protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+    {
+        before?.Invoke(targetMethod!.Name);
+        if (targetMethod!.Name is nameof(ILoomStore.ReadBarrierAsync) or nameof(ILoomStore.TransactAsync))
+        {
+            BehindAt = 0;
+        }
+
+        return targetMethod.Name == nameof(ILoomStore.Get) && BehindAt != 0
+            ? store
+                .Range(new RangeQuery(KeyRange.Single((ReadOnlyMemory<byte>)args![0]!)) { Revision = BehindAt })
+                .Pairs.SingleOrDefault()
+            : targetMethod.Invoke(store, BindingFlags.DoNotWrapExceptions, null, args, null);
+    }
+}

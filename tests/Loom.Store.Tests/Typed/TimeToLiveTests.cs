@@ -1,0 +1,86 @@
+using Loom.Store.Typed;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Typed.Shop;
+
+namespace Loom.Store.Tests.Typed;
+
+/// <summary>Puts with a time to live. Times are days, so that the speed of the machine does not count.</summary>
+internal sealed class TimeToLiveTests
+{
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+
+    [Test]
+    public async Task A_record_goes_with_its_entries_and_chunks_and_not_before_its_time()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomMap<int, User> map = new(store, "m", SmallChunks);
+        map.AddIndex("email", user => user.Email, unique: true);
+        LoomIndex<int, int, User> byAge = map.AddIndex("age", user => user.Age);
+        User large = new("a", 1, new string('x', 1000));
+        await map.PutAsync(1, large);
+        await map.PutAsync(1, large, Day);
+        await map.UpdateAsync(1, old => old! with { Age = 2 });
+        await map.PutAsync(2, new User("b", 1), Day);
+        await map.PutAsync(2, new User("b", 1));
+        await store.PutAsync("n", 1, Day);
+        await store.AddAsync("n", 1);
+
+        await store.PassAsync(node, Day);
+        Assert.That((map.Get(1), store.Get<int>("n")), Is.EqualTo((large with { Age = 2 }, 2)));
+
+        await store.PassAsync(node, (Day * 0.02) + TimeSpan.FromSeconds(3));
+        Assert.That(await byAge.All().KeysAsync(), Is.EqualTo(new[] { 2 }), "put again without a time to live");
+        await map.DeleteAsync(2);
+        Assert.That(store.RawKeys(), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_later_put_does_not_get_a_lease_that_ends_too_early()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await store.PutAsync("first", 1, Day);
+        await store.PassAsync(node, Day / 2);
+        await store.PutAsync("second", 1, Day);
+        await store.PutAsync("short", 1, Day / 4);
+
+        await store.PassAsync(node, Day * 0.26);
+        Assert.That(store.RawKeys(), Is.EqualTo(new[] { "first", "second" }));
+        await store.PassAsync(node, Day * 0.74);
+        Assert.That(store.RawKeys(), Is.EqualTo(new[] { "second" }));
+    }
+
+    [Test]
+    public async Task Puts_share_leases_of_bounded_size()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        for (int i = 0; i <= SharedLeases.MaxPuts; i++)
+        {
+            await store.PutAsync($"same/{i}", i, Day);
+        }
+
+        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.EqualTo(2));
+
+        // Falling times are the worst case: each is a little too short for the lease before it.
+        for (int i = 0; i < 500; i++)
+        {
+            await store.PutAsync($"falling/{i}", i, Day * (20 - (i / 50.0)));
+        }
+
+        Assert.That((await store.Leases.ListAsync()).Ids, Has.Count.AtMost(2 + 75));
+    }
+
+    [Test]
+    public async Task A_lease_that_was_revoked_or_never_confirmed_is_not_used_again()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.LostAnswer = () => Unknown;
+        Assert.That(async () => await store.PutAsync("a", 1, Day), Refused(LoomErrorCode.DeadlineExceeded));
+        node.LostAnswer = null;
+        await store.PutAsync("a", 1, Day);
+        await store.Leases.RevokeAsync(store.Get("a"u8.ToArray())!.Lease);
+
+        await store.PutAsync("b", 1, Day);
+        Assert.That(store.RawKeys(), Is.EqualTo(new[] { "b" }));
+    }
+}
