@@ -38,7 +38,7 @@ internal static class KeyPart
             DateTimeOffset time => time.UtcDateTime.ToString(TimeFormat, Invariant),
             _ when Convert.GetTypeCode(part) == TypeCode.UInt64 => Convert
                 .ToUInt64(part, Invariant)
-                .ToString("D20", Invariant),
+                .ToString("d20", Invariant),
             _ => WriteSigned(Convert.ToInt64(part, Invariant)),
         };
     }
@@ -57,7 +57,7 @@ internal static class KeyPart
 
     /// <summary>A minus sorts before all digits. The distance from the smallest number rises with the number.</summary>
     private static string WriteSigned(long number) =>
-        number >= 0 ? number.ToString("D20", Invariant) : "-" + (number - long.MinValue).ToString("D19", Invariant);
+        number >= 0 ? number.ToString("d20", Invariant) : "-" + (number - long.MinValue).ToString("d19", Invariant);
 
     private static object ReadInteger(Type type, string text)
     {
