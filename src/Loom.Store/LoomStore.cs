@@ -62,6 +62,12 @@ public sealed partial class LoomStore : ILoomStore
     /// <inheritdoc/>
     public LoomStatus Status => Replica.Status;
 
+    /// <inheritdoc/>
+    public TimeProvider Time => Volatile.Read(ref access)?.Replica.Time ?? TimeBeforeOpen;
+
+    /// <summary>The clock that the replica will have: the services of a host may ask for it when they are made.</summary>
+    internal TimeProvider TimeBeforeOpen { get; set; } = TimeProvider.System;
+
     /// <summary>Whether there is a replica to call. Once open, a store stays so, also when it is closed.</summary>
     internal bool IsOpen => Volatile.Read(ref access) is not null;
 

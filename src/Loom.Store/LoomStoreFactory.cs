@@ -1,5 +1,6 @@
 using System.Numerics;
 using Loom.Raft;
+using Loom.Shared;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
@@ -25,6 +26,11 @@ internal static class LoomStoreFactory
 
     public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
     {
+        if (options.TestReplica is StoreReplica lent)
+        {
+            return lent;
+        }
+
         LoomOptions copy = options.Copy();
         List<string> faults = copy.Faults();
         if (faults.Count > 0)
@@ -68,6 +74,16 @@ internal static class LoomStoreFactory
             }
 
             // The node has closed the machine, and with it the records, unless its applier hangs: then they stay.
+            if (FileFailure(exception) is { } cause)
+            {
+                throw new LoomException(
+                    LoomErrorCode.CannotOpen,
+                    "LOOM1019: " + DirectoryTrouble.Describe(copy.DataDirectory, cause),
+                    WriteOutcome.NotApplied,
+                    exception
+                );
+            }
+
             if (exception is RaftException fault)
             {
                 throw Faults.Translate(fault, isWrite: false, cancellationToken);
@@ -76,6 +92,17 @@ internal static class LoomStoreFactory
             throw;
         }
     }
+
+    /// <summary>The failed file operation that ended an open, also where a thread of the member met it.</summary>
+    private static Exception? FileFailure(Exception? failure) =>
+        failure switch
+        {
+            IOException or UnauthorizedAccessException => failure,
+            RaftException { Code: RaftErrorCode.Failed } or LoomException { Code: LoomErrorCode.Failed } => FileFailure(
+                failure.InnerException
+            ),
+            _ => null,
+        };
 
     private static void WarnAtStart(LoomOptions options, RaftNode node)
     {
@@ -90,17 +117,17 @@ internal static class LoomStoreFactory
 
         if (ListedMembers.Contradiction(options, cluster) is { } contradiction)
         {
-            log.LogWarning("{Contradiction}", contradiction);
+            log.LogWarning(StoreEvents.MembersDiffer, "{Contradiction}", contradiction);
         }
 
         if (ListedMembers.OverruledGoal(options, cluster) is { } goal)
         {
-            log.LogWarning("{Goal}", goal);
+            log.LogWarning(StoreEvents.GoalDiffers, "{Goal}", goal);
         }
 
         if (PreferredPlaces.Unknown(options, cluster) is { } unknown)
         {
-            log.LogWarning("{Unknown}", unknown);
+            log.LogWarning(StoreEvents.UnknownDatacenter, "{Unknown}", unknown);
         }
     }
 
@@ -145,13 +172,20 @@ internal static class LoomStoreFactory
     /// </summary>
     private static async Task WaitUntilReadyAsync(RaftNode node, CancellationToken cancellationToken)
     {
-        await node.WaitForLeaderAsync(cancellationToken).ConfigureAwait(false);
-        while (true)
+        // A log that pauses cannot take this member's vote for itself.
+        await node.WaitAsync(static status => !status.Leader.IsNone || status.LogPause is not null, cancellationToken)
+            .ConfigureAwait(false);
+        while (node.Status.LogPause is null)
         {
             try
             {
                 await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
                 return;
+            }
+            catch (RaftException fault) when (fault.Code == RaftErrorCode.Failed && node.Status.Failure is not null)
+            {
+                // Throws, and names the cause, which the answer to a read does not.
+                await node.WaitAsync(static _ => false, cancellationToken).ConfigureAwait(false);
             }
             catch (RaftException fault)
                 when (fault.Code == RaftErrorCode.DeadlineExceeded && !cancellationToken.IsCancellationRequested)
@@ -178,6 +212,7 @@ internal static class LoomStoreFactory
             },
             fault =>
                 log.LogCritical(
+                    StoreEvents.RecordStoreFailed,
                     fault,
                     "The record store has failed; this member serves nothing more. Mend the disk and restart it: it goes on from its last checkpoint and the log."
                 ),

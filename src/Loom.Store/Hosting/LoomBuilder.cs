@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -10,10 +11,18 @@ namespace Loom.Store;
 /// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
 public sealed class LoomBuilder
 {
-    internal LoomBuilder(IServiceCollection services) => Services = services;
+    internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
 
     /// <summary>The services that the store was added to.</summary>
     public IServiceCollection Services { get; }
+
+    /// <summary>The name that <c>AddKeyedLoom</c> gave the store. Null for the store of <c>AddLoom</c>.</summary>
+    public string? Name { get; }
+
+    /// <summary>Finds this builder's store in a host that was built. Extensions use it, so they work with every store.</summary>
+    /// <param name="provider">The services of the host.</param>
+    public ILoomStore GetStore(IServiceProvider provider) =>
+        Name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(Name);
 
     /// <summary>
     /// Adds work that one process of the fleet does at a time: the one that leads the election of this name, in the
@@ -35,12 +44,38 @@ public sealed class LoomBuilder
         configure?.Invoke(options);
         options.Check();
         Services.AddSingleton<IHostedService>(provider => new LeaderServiceRunner<T>(
-            provider.GetRequiredService<ILoomStore>(),
+            GetStore(provider),
             provider,
             name,
             options,
             provider.GetService<ILoggerFactory>()
         ));
+        return this;
+    }
+
+    /// <summary>
+    /// Makes this process a worker of a queue, from the start of the host to its stop. A host that stops gives its jobs
+    /// back at once. Those of a process that dies are taken over after <see cref="JobWorkerOptions.TimeToLive"/>.
+    /// </summary>
+    /// <param name="queue">The queue's name, as <see cref="LoomJobs"/> takes it.</param>
+    /// <param name="configure">Changes the settings.</param>
+    /// <typeparam name="T">The handler. It is added as a scoped service, unless the host has it already.</typeparam>
+    public LoomBuilder AddJobWorker<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        string queue,
+        Action<JobWorkerOptions>? configure = null
+    )
+        where T : class, IJobHandler
+    {
+        Jobs.JobKeys.CheckName(queue, nameof(queue));
+        JobWorkerOptions options = new();
+        configure?.Invoke(options);
+        options = options.Checked();
+        Services.TryAddScoped<T>();
+        Services.AddSingleton<IHostedService>(provider =>
+        {
+            options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
+            return new JobWorkerService<T>(new LoomJobs(GetStore(provider), queue), provider, options);
+        });
         return this;
     }
 
@@ -63,7 +98,7 @@ public sealed class LoomBuilder
         ArgumentNullException.ThrowIfNull(configuration);
         StoreConfigurationSource source = new(LoomConfigurationOptions.Create(prefix, configure));
         configuration.Add(source);
-        Services.AddSingleton(source);
+        Services.AddKeyedSingleton(StoreRegistration.KeyOf(Name), source);
         return this;
     }
 }

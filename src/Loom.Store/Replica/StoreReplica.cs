@@ -25,6 +25,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly StoreMetrics? metrics;
     private readonly TimeProvider time;
     private int disposed;
+    private volatile bool isClosed;
 
     /// <param name="node">The member of the cluster.</param>
     /// <param name="machine">Its state.</param>
@@ -43,7 +44,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         this.node = node;
         this.metrics = metrics;
-        this.time = time ??= TimeProvider.System;
+        Time = this.time = time ??= TimeProvider.System;
         features = new FeatureGate(node, options.RequestTimeout, time);
         Machine = machine;
         Options = options;
@@ -69,12 +70,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>They stay as they were at the start.</summary>
     public LoomOptions Options { get; }
 
+    /// <summary>The clock by which callers renew their leases.</summary>
+    public TimeProvider Time { get; private set; }
+
     public LocalReads Reads { get; }
 
     public HashQueue Hashes { get; }
 
     /// <summary>Renewals of leases by all callers, on their way to the log.</summary>
-    public LeaseRenewals Renewals { get; }
+    public LeaseRenewals Renewals { get; private set; }
 
     /// <summary>Cluster time as well as this member can tell it, ns.</summary>
     public long ClusterTime => duties.ClusterTime;
@@ -107,6 +111,10 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         }
     }
 
+    /// <summary>Closing has ended.</summary>
+    public bool IsClosed => isClosed;
+
+    /// <summary>Throws from the moment at which closing begins.</summary>
     public void ThrowIfClosed()
     {
         if (Volatile.Read(ref disposed) != 0)
@@ -118,7 +126,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Transfers leadership, drains and closes within five seconds.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (Interlocked.Exchange(ref disposed, 1) != 0)
+        if (Interlocked.Exchange(ref disposed, 1) != 0 || isLent)
         {
             return;
         }
@@ -133,5 +141,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         await node.DisposeAsync().ConfigureAwait(false);
         metrics?.Dispose();
         Machine.Waiters.Close();
+        isClosed = true;
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Raft;
 
@@ -23,6 +22,7 @@ internal sealed class SharedLeases(ILoomStore store)
 
     private readonly Lock gate = new();
     private readonly List<Shared> known = [];
+    private readonly long began = store.Time.GetTimestamp();
 
     public static SharedLeases Of(ILoomStore store) => OfStores.GetValue(store, static own => new SharedLeases(own));
 
@@ -55,7 +55,7 @@ internal sealed class SharedLeases(ILoomStore store)
     {
         double slack = Math.Max(1, seconds / 100);
         long clusterTime = ClusterTime();
-        long now = Stopwatch.GetTimestamp();
+        TimeSpan now = store.Time.GetElapsedTime(began);
         lock (gate)
         {
             Shared? lease = known.FindLast(one =>
@@ -125,9 +125,9 @@ internal sealed class SharedLeases(ILoomStore store)
 
     private sealed class Shared
     {
-        private readonly long askedAt;
+        private readonly TimeSpan askedAt;
 
-        public Shared(double seconds, long askedAt, Func<Shared, Task<long>> grant)
+        public Shared(double seconds, TimeSpan askedAt, Func<Shared, Task<long>> grant)
         {
             this.askedAt = askedAt;
             Seconds = seconds;
@@ -145,14 +145,10 @@ internal sealed class SharedLeases(ILoomStore store)
         public long? GrantedAt { get; set; }
 
         /// <summary>
-        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the stopwatch is on the
-        /// safe side. It misses a suspended machine and a clock that a test moves: cluster time shows those.
+        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the store's clock is on
+        /// the safe side. That clock misses the time in which the machine was suspended: cluster time shows it.
         /// </summary>
-        public double Left(long now, long clusterTime) =>
-            Seconds
-            - Math.Max(
-                Stopwatch.GetElapsedTime(askedAt, now).TotalSeconds,
-                (clusterTime - (GrantedAt ?? clusterTime)) / 1e9
-            );
+        public double Left(TimeSpan now, long clusterTime) =>
+            Seconds - Math.Max((now - askedAt).TotalSeconds, (clusterTime - (GrantedAt ?? clusterTime)) / 1e9);
     }
 }

@@ -8,9 +8,9 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Transport;
 using Loom.Simulation.Checkers;
-using Loom.Simulation.Disk;
 using Loom.Simulation.Engine;
 using Loom.Store;
+using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
 
@@ -528,7 +528,9 @@ internal sealed class SimMember : IMemberView
         IsSpoiled = true;
         List<string> files =
         [
-            .. Disk.ListFiles(SimCluster.LogDirectory).Select(f => SimCluster.LogDirectory + "/" + f),
+            .. Disk.ListFiles(SimCluster.LogDirectory)
+                .Where(f => f != RescueFile.FileName)
+                .Select(f => SimCluster.LogDirectory + "/" + f),
         ];
         string file = random.Pick(files);
         byte[] bytes = Disk.ReadAll(file);

@@ -35,12 +35,14 @@ internal sealed partial class RecordsSampleTests
         // end
 
         // sample: commit
+        LoomJobs shipping = new(store, "shipping");
         long next = await store.NextIdAsync("ids/order", ct);
         await store.CommitAsync(
             t =>
             {
                 t.Update<Item>("stock/apple", old => old! with { Count = old.Count - 2 });
                 t.Put(orders, next, new Order("ann", 3m));
+                shipping.Enqueue(t, "2 apples"u8.ToArray(), new JobOptions { Key = $"order-{next}" });
             },
             ct
         );
@@ -77,6 +79,7 @@ internal sealed partial class RecordsSampleTests
         // end
 
         Assert.That((apple!.Count, store.Get<Item>("stock/apple")!.Count, visits), Is.EqualTo((10, 7, 1)));
+        Assert.That(await shipping.GetAsync($"order-{next}", ct), Is.Not.Null);
         Assert.That((billed!.Key, second.Records[0].Key), Is.EqualTo((id, next)));
         Assert.That((count, sum, largest), Is.EqualTo((2, 15.50m, 12.50m)));
     }
