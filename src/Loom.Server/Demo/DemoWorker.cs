@@ -13,7 +13,7 @@ internal static class DemoWorker
     public const string Queue = "tasks";
     public const int Steps = 3;
 
-    /// <summary>Shorter than the default of 10 s, so that the shortest demo shows a takeover.</summary>
+    /// <summary>Shorter than the default of 8 s, so that the shortest demo shows a takeover.</summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(500);
 

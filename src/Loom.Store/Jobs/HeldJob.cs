@@ -37,6 +37,8 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public string Id { get; }
 
+    public ILoomStore Store => worker.Store;
+
     public JobKeys Keys => worker.Keys;
 
     public JobRecord Record { get; }
@@ -48,7 +50,7 @@ internal sealed class HeldJob : IAsyncDisposable
     public bool HasEnded => phase == Phase.Ended;
 
     /// <summary>The holder tried to complete or fail the job, with or without success.</summary>
-    public bool TriedToEnd { get; private set; }
+    public bool TriedToEnd { get; set; }
 
     public ValueTask<TransactionResult> CompleteAsync(Transaction own, CancellationToken token) =>
         EndAsync(async () =>

@@ -1,4 +1,5 @@
 using Loom.Store.Jobs;
+using Loom.Store.Typed;
 
 namespace Loom.Store;
 
@@ -11,7 +12,7 @@ namespace Loom.Store;
 /// <see cref="FenceLostException"/> and is not applied. So a job is completed once, although it may be begun several
 /// times. Effects outside of the store can happen twice: give them the job's id or <see cref="Token"/>.
 /// </remarks>
-public sealed partial class JobClaim : IAsyncDisposable
+public sealed class JobClaim : IAsyncDisposable
 {
     private static readonly Transaction Nothing = new([], [], []);
 
@@ -54,14 +55,14 @@ public sealed partial class JobClaim : IAsyncDisposable
 
     /// <summary>Saves progress together with the writes of that step, so that a takeover neither repeats nor skips them.</summary>
     /// <param name="progress">For the next attempt. It is saved only if the transaction's conditions hold.</param>
-    /// <param name="build">The step's conditions and writes.</param>
+    /// <param name="build">The step's conditions and writes. It may run several times, as in <c>CommitAsync</c>.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
     public ValueTask<TransactionResult> HeartbeatAsync(
         ReadOnlyMemory<byte> progress,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => SaveAsync(progress, Built(build), cancellationToken);
+    ) => Commit.RunAsync(Held.Store, (own, token) => SaveAsync(progress, own, token), build, cancellationToken);
 
     /// <summary>Completes the job. A try without an answer is repeated while the worker's lease lives.</summary>
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
@@ -69,14 +70,22 @@ public sealed partial class JobClaim : IAsyncDisposable
         await Held.CompleteAsync(Nothing, cancellationToken).ConfigureAwait(false);
 
     /// <summary>Completes the job and writes its results in one transaction, which is applied at most once.</summary>
-    /// <param name="build">Conditions and writes. The job takes one condition and five operations of the limit.</param>
+    /// <param name="build">
+    /// Conditions and writes. It may run several times, as in <c>CommitAsync</c>. The job takes one condition and five
+    /// operations of the transaction's limit.
+    /// </param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>If the conditions did not hold, it has not succeeded, and the worker still holds the job.</returns>
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
     public ValueTask<TransactionResult> CompleteAsync(
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => Held.CompleteAsync(Built(build), cancellationToken);
+    )
+    {
+        // Also if the build throws: a handler that swallows that must not complete its job without its results.
+        Held.TriedToEnd = true;
+        return Commit.RunAsync(Held.Store, Held.CompleteAsync, build, cancellationToken);
+    }
 
     /// <summary>Ends this attempt as failed. The job waits for its next attempt, or is put aside if it has none left.</summary>
     /// <param name="error">Why; its first 2,000 characters are kept.</param>
@@ -91,14 +100,6 @@ public sealed partial class JobClaim : IAsyncDisposable
 
     /// <summary>Gives the job back unless it has ended. Never throws; without a quorum it waits for the lease's end.</summary>
     public ValueTask DisposeAsync() => Held.DisposeAsync();
-
-    private static Transaction Built(Action<TransactionBuilder> build)
-    {
-        ArgumentNullException.ThrowIfNull(build);
-        TransactionBuilder builder = new();
-        build(builder);
-        return builder.Build();
-    }
 
     private async ValueTask<TransactionResult> SaveAsync(
         ReadOnlyMemory<byte> progress,

@@ -97,6 +97,8 @@ internal sealed class JobKeys
                 ? Strict.GetString(key.Span[prefix.Length..])
                 : null;
 
+        public string Text(string id) => text + id;
+
         public DeleteOperation Delete(string id) => new(KeyRange.Single(this[id]));
 
         public RangeOperation Get(string id) => new(new RangeQuery(KeyRange.Single(this[id])));

@@ -10,9 +10,9 @@ public sealed class JobWorkerOptions
 
     /// <summary>
     /// How long a worker that cannot be heard keeps its jobs. The worker renews its lease three times as often, so this
-    /// does not limit how long a job may run. Default 10 s; whole seconds, at least one and a half election timeouts.
+    /// does not limit how long a job may run. Default 8 s; whole seconds, at least one and a half election timeouts.
     /// </summary>
-    public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(10);
+    public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(8);
 
     /// <summary>The wait after a job's first failure. It doubles with each further attempt. Default 1 s.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);

@@ -47,15 +47,23 @@ internal sealed class Commit
             }
         );
 
-    public static async ValueTask<TransactionResult> RunAsync(
+    public static ValueTask<TransactionResult> RunAsync(
         Writer writer,
+        Action<TransactionBuilder> build,
+        CancellationToken ct
+    ) => RunAsync(writer.Store, writer.TransactAsync, build, ct);
+
+    /// <summary>With a sender that may add to each transaction, as a job does.</summary>
+    public static async ValueTask<TransactionResult> RunAsync(
+        ILoomStore store,
+        Func<Transaction, CancellationToken, ValueTask<TransactionResult>> send,
         Action<TransactionBuilder> build,
         CancellationToken ct
     )
     {
         ArgumentNullException.ThrowIfNull(build);
-        using Attempts attempts = new(writer.Store, Attempts.DefaultPatience, ct);
-        ValueTask<(Commit, Transaction)> BuildAsync() => attempts.DecideAsync(() => Build(writer.Store, build));
+        using Attempts attempts = new(store, Attempts.DefaultPatience, ct);
+        ValueTask<(Commit, Transaction)> BuildAsync() => attempts.DecideAsync(() => Build(store, build));
 
         // Only a build tells which keys to queue for. After a wait, what it has read is stale.
         (Commit commit, Transaction transaction) = await BuildAsync().ConfigureAwait(false);
@@ -74,11 +82,11 @@ internal sealed class Commit
 
             try
             {
-                return await writer.TransactAsync(transaction, ct).ConfigureAwait(false);
+                return await send(transaction, ct).ConfigureAwait(false);
             }
             catch (LoomException fault) when (fault.Code == LoomErrorCode.FutureRevision && commit.keys.Count > 0)
             {
-                if (ReadsBeyond(transaction, writer.Store.Status.Revision.Number))
+                if (ReadsBeyond(transaction, store.Status.Revision.Number))
                 {
                     throw;
                 }

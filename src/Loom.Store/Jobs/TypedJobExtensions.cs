@@ -1,0 +1,123 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Typed;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Payloads and progress as JSON. Each call is that of the same name with bytes, with its durability and errors.
+/// A trimmed or native program passes the <see cref="JsonTypeInfo{T}"/> of its <c>JsonSerializerContext</c>.
+/// </summary>
+public static class TypedJobExtensions
+{
+    /// <summary>Adds a job to a transaction, and returns its id.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static string Enqueue<T>(
+        this JobQueue queue,
+        TransactionBuilder transaction,
+        T payload,
+        JobOptions? options = null
+    ) => Checked(queue).Enqueue(transaction, LoomSerializer.Json<T>().Write(payload), options);
+
+    /// <summary>Adds a job to a transaction, and returns its id.</summary>
+    public static string Enqueue<T>(
+        this JobQueue queue,
+        TransactionBuilder transaction,
+        T payload,
+        JsonTypeInfo<T> type,
+        JobOptions? options = null
+    ) => Checked(queue).Enqueue(transaction, LoomSerializer.Json(type).Write(payload), options);
+
+    /// <summary>Enqueues a job by itself, and returns its id.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<string> EnqueueAsync<T>(
+        this JobQueue queue,
+        T payload,
+        JobOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => Checked(queue).EnqueueAsync(LoomSerializer.Json<T>().Write(payload), options, cancellationToken);
+
+    /// <summary>Enqueues a job by itself, and returns its id.</summary>
+    public static ValueTask<string> EnqueueAsync<T>(
+        this JobQueue queue,
+        T payload,
+        JsonTypeInfo<T> type,
+        JobOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => Checked(queue).EnqueueAsync(LoomSerializer.Json(type).Write(payload), options, cancellationToken);
+
+    /// <summary>Adds or changes a recurring job.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<JobSchedule> ScheduleAsync<T>(
+        this JobQueue queue,
+        string name,
+        string cron,
+        T payload,
+        JobScheduleOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => Checked(queue).ScheduleAsync(name, cron, LoomSerializer.Json<T>().Write(payload), options, cancellationToken);
+
+    /// <summary>The job's payload.</summary>
+    /// <exception cref="LoomException">The payload is no value of this type.</exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static T GetPayload<T>(this JobClaim job) => Payload(Checked(job), LoomSerializer.Json<T>());
+
+    /// <inheritdoc cref="GetPayload{T}(JobClaim)"/>
+    public static T GetPayload<T>(this JobClaim job, JsonTypeInfo<T> type) =>
+        Payload(Checked(job), LoomSerializer.Json(type));
+
+    /// <summary>The job's last progress. The default of the type if none was saved.</summary>
+    /// <exception cref="LoomException">The progress is no value of this type.</exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static T? GetProgress<T>(this JobClaim job) => Progress(Checked(job), LoomSerializer.Json<T>());
+
+    /// <inheritdoc cref="GetProgress{T}(JobClaim)"/>
+    public static T? GetProgress<T>(this JobClaim job, JsonTypeInfo<T> type) =>
+        Progress(Checked(job), LoomSerializer.Json(type));
+
+    /// <summary>Saves progress.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), cancellationToken);
+
+    /// <summary>Saves progress.</summary>
+    public static ValueTask HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), cancellationToken);
+
+    /// <summary>Saves progress together with the writes of that step.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<TransactionResult> HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        Action<TransactionBuilder> build,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
+
+    /// <summary>Saves progress together with the writes of that step.</summary>
+    public static ValueTask<TransactionResult> HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        JsonTypeInfo<T> type,
+        Action<TransactionBuilder> build,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
+
+    private static T Payload<T>(JobClaim job, ILoomSerializer<T> serializer) =>
+        serializer.Read(job.Held.Keys.Payload.Text(job.Id), job.Payload);
+
+    private static T? Progress<T>(JobClaim job, ILoomSerializer<T> serializer) =>
+        job.Progress.IsEmpty ? default : serializer.Read(job.Held.Keys.Progress.Text(job.Id), job.Progress);
+
+    private static TOwner Checked<TOwner>(TOwner owner)
+    {
+        ArgumentNullException.ThrowIfNull(owner);
+        return owner;
+    }
+}

@@ -1,0 +1,113 @@
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>The samples of docs/jobs.md, compiled and run.</summary>
+internal sealed class JobSampleTests
+{
+    [Test]
+    public async Task A_host_takes_over_an_export_at_its_second_page_and_runs_the_nightly_one()
+    {
+        await using LoomTestStore test = new();
+        LoomStore store = test.Store;
+        CancellationToken ct = CancellationToken.None;
+
+        // sample: enqueue
+        LoomJobs exports = new(store, "exports");
+
+        await store.TransactAsync(
+            t =>
+            {
+                t.Put("requests/7", "ann");
+                exports.Enqueue(t, new Export("ann", Pages: 3), new JobOptions { Key = "request-7" });
+            },
+            ct
+        );
+        // end
+
+        // sample: schedule
+        await exports.ScheduleAsync("nightly", "30 2 * * *", new Export("all", Pages: 1), cancellationToken: ct);
+        // end
+
+        LoomTestProcess victim = test.StartProcess();
+        await using JobWorker doomed = new LoomJobs(victim.Store, "exports").OpenWorker();
+        await (await doomed.NextAsync()).HeartbeatAsync(1);
+        victim.Kill();
+        await test.AdvanceAsync(TimeSpan.FromHours(3));
+
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration["Loom:DataDirectory"] = "unused";
+        // sample: host
+        builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddJobWorker<Exporter>("exports");
+        // end
+        builder.Services.UseLoomTestStore(test);
+        using IHost host = builder.Build();
+        await host.StartAsync(ct);
+        await exports.UntilAsync("request-7", JobState.Done);
+        await exports.UntilAsync("nightly@2000-01-01T02:30:00Z", JobState.Done);
+        await host.StopAsync(ct);
+
+        Assert.That(
+            Keys(store).Where(key => key.StartsWith("pages/request", StringComparison.Ordinal)),
+            Is.EqualTo((string[])["pages/request-7/2", "pages/request-7/3"])
+        );
+        Assert.That((store.Get<int>("exported/ann"), store.Get<int>("exported/all")), Is.EqualTo((1, 1)));
+    }
+
+    [Test]
+    public async Task A_completion_is_built_again_when_a_record_that_it_read_has_changed()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await using JobWorker worker = jobs.OpenWorker();
+        await jobs.EnqueueAsync(default);
+        await using JobClaim job = await worker.NextAsync();
+        int builds = 0;
+        await job.CompleteAsync(t =>
+        {
+            t.Update<int>("count", n => n + 1);
+            if (++builds == 1)
+            {
+                test.Store.PutAsync("count", 10).AsTask().GetAwaiter().GetResult();
+            }
+        });
+        Assert.That((builds, test.Store.Get<int>("count")), Is.EqualTo((2, 11)));
+        Assert.That((await jobs.InfoAsync(job.Id)).State, Is.EqualTo(JobState.Done));
+    }
+
+    [Test]
+    public void The_page_holds_these_very_lines([Values("enqueue", "schedule", "host", "handler")] string sample)
+    {
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/jobs.md"));
+        string here = File.ReadAllText(
+            Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Jobs/JobSampleTests.cs")
+        );
+        Assert.That(
+            EmbeddingSampleTests.Lines(page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0]),
+            Is.EqualTo(EmbeddingSampleTests.Lines(here.Split($"// sample: {sample}\n")[1].Split("// end\n")[0]))
+        );
+    }
+
+    // sample: handler
+    public sealed record Export(string User, int Pages);
+
+    public sealed class Exporter : IJobHandler
+    {
+        public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
+        {
+            Export export = job.GetPayload<Export>();
+            for (int page = job.GetProgress<int>() + 1; page <= export.Pages; page++)
+            {
+                await job.HeartbeatAsync(page, t => t.Put($"pages/{job.Id}/{page}", "text"), cancellationToken);
+            }
+
+            await job.CompleteAsync(t => t.Update<int>($"exported/{export.User}", n => n + 1), cancellationToken);
+        }
+    }
+    // end
+}
