@@ -72,6 +72,27 @@ internal sealed class LoomTestClusterTests
     }
 
     [Test]
+    public async Task A_job_stays_with_its_live_worker_and_is_taken_over_after_its_datacenter_is_killed()
+    {
+        await using LoomTestCluster cluster = new();
+        using CancellationTokenSource patience = new(Texts.Patience);
+        LoomJobs jobs = new(cluster["west"], "mail");
+        string id = await jobs.EnqueueAsync("letter"u8.ToArray());
+        await using JobWorker east = new LoomJobs(cluster["east"], "mail").OpenWorker();
+        await using JobClaim first = await east.ClaimAsync(patience.Token);
+        await using JobWorker west = jobs.OpenWorker();
+
+        await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
+        await first.HeartbeatAsync("half"u8.ToArray());
+        await cluster.KillAsync("east");
+        Assert.That((await jobs.GetAsync(id))?.Info.State, Is.EqualTo(JobState.Running));
+        await cluster.AdvanceAsync(new JobWorkerOptions().TimeToLive);
+
+        await using JobClaim second = await west.ClaimAsync(patience.Token);
+        Assert.That(second.Progress.ToArray(), Is.EqualTo("half"u8.ToArray()));
+    }
+
+    [Test]
     public async Task A_holder_that_is_cut_off_knows_before_its_lease_ends_and_one_with_a_quorum_keeps_its_lock()
     {
         await using LoomTestCluster cluster = new();
