@@ -51,6 +51,26 @@ internal sealed class UseLoomTestStoreTests
     }
 
     [Test]
+    public async Task A_keyed_store_gets_its_own_test_store()
+    {
+        await using LoomTestStore plain = new();
+        await using LoomTestStore orders = new(start: DateTimeOffset.UnixEpoch);
+        using IHost host = Application(services =>
+        {
+            services.AddKeyedLoom("orders", options => options.DataDirectory = Unused);
+            services.UseLoomTestStore(plain).UseLoomTestStore(orders, "orders");
+        });
+        ILoomStore keyed = host.Services.GetRequiredKeyedService<ILoomStore>("orders");
+        Assert.That(keyed.Time.GetUtcNow(), Is.EqualTo(DateTimeOffset.UnixEpoch));
+
+        await host.StartAsync();
+        await keyed.WriteAsync("a", "1");
+        await host.StopAsync();
+
+        Assert.That((orders.Store.Read("a"), plain.Store.Read("a")), Is.EqualTo(("1", (string?)null)));
+    }
+
+    [Test]
     public async Task Before_AddLoom_and_for_an_unknown_name_it_says_what_to_do()
     {
         await using LoomTestStore test = new();
