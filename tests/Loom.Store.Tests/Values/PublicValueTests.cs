@@ -50,6 +50,9 @@ internal sealed class PublicValueTests
             .. typeof(ILoomStore).Assembly.GetExportedTypes(),
             .. typeof(IRaftNode).Assembly.GetExportedTypes(),
         ];
+
+        // These hold no data either: the caller makes further calls on them.
+        Type[] callable = [typeof(LoomMap<,>), typeof(LoomIndex<,,>), typeof(LoomQuery<,>)];
         Type[] results =
         [
             .. exported
@@ -57,7 +60,9 @@ internal sealed class PublicValueTests
                 .Select(method => method.ReturnType)
                 .Where(type => type.IsGenericType)
                 .SelectMany(Parts)
+                .Select(Open)
                 .Intersect(exported)
+                .Except(callable)
                 .Where(type =>
                     !type.IsAbstract
                     && !type.IsAssignableTo(typeof(Exception))
@@ -67,8 +72,9 @@ internal sealed class PublicValueTests
         ];
 
         Assert.That(results, Does.Contain(typeof(WatchBatch)).And.Contain(typeof(LoomBackupReport)));
-        Assert.That(results.Except(Types), Is.Empty);
+        Assert.That(results.Except(Types.Select(Open)), Is.Empty);
 
+        static Type Open(Type type) => type.IsGenericType ? type.GetGenericTypeDefinition() : type;
         static IEnumerable<Type> Parts(Type type) => [type, .. type.GenericTypeArguments.SelectMany(Parts)];
     }
 
