@@ -3,7 +3,7 @@ namespace Loom.Server.Errors;
 /// <summary>The log events of the node (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
 internal static class NodeEvents
 {
-    public static readonly EventId LoginRefused = new(5001, nameof(LoginRefused));
-    public static readonly EventId TooManyConnections = new(5002, nameof(TooManyConnections));
-    public static readonly EventId ClientRefused = new(5003, nameof(ClientRefused));
+    public static readonly EventId LoginRefused = new(7001, nameof(LoginRefused));
+    public static readonly EventId TooManyConnections = new(7002, nameof(TooManyConnections));
+    public static readonly EventId ClientRefused = new(7003, nameof(ClientRefused));
 }

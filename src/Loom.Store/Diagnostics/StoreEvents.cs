@@ -30,7 +30,7 @@ internal static class StoreEvents
     public static readonly EventId ServiceOutlivesLead = new(3023, nameof(ServiceOutlivesLead));
     public static readonly EventId ServiceGivesWay = new(3024, nameof(ServiceGivesWay));
     public static readonly EventId QueueNotFollowed = new(3025, nameof(QueueNotFollowed));
-    public static readonly EventId ClaimLost = new(3026, nameof(ClaimLost));
+    public static readonly EventId PlaceInQueueLost = new(3026, nameof(PlaceInQueueLost));
     public static readonly EventId LockLost = new(3027, nameof(LockLost));
     public static readonly EventId MembersDiffer = new(3028, nameof(MembersDiffer));
     public static readonly EventId GoalDiffers = new(3029, nameof(GoalDiffers));

@@ -58,7 +58,7 @@ internal sealed class Campaign
                 when (exception.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound && tries < MaxClaims)
             {
                 log.LogWarning(
-                    StoreEvents.ClaimLost,
+                    StoreEvents.PlaceInQueueLost,
                     "The claim to {Name} was lost while it waited ({Why}), and begins again at the end of the line.",
                     Name,
                     lease.Reason ?? exception.Message

@@ -218,7 +218,7 @@ internal static class Faults
     public static ObjectDisposedException Disposed() =>
         new(
             "LoomStore",
-            "The store was disposed of, or its host has stopped. Nothing was applied. End the work that uses the store first, or open the store again."
+            "The store was disposed of, or its host has stopped. It takes no new call. End the work that uses the store first, or open the store again."
         );
 
     public static LoomException NotOpen() =>

@@ -36,9 +36,13 @@ public sealed partial class LogEventsTests
             from call in Call().Matches(source.Text)
             where call.Groups["name"].Success
             select $"| {ids[call.Groups["name"].Value]} | {call.Groups["name"]} | {call.Groups["level"]} |";
+        Match[] generated = [.. Sources.SelectMany(source => Generated().Matches(source.Text))];
+        written = written.Concat(
+            generated.Select(one => $"| {one.Groups["id"]} | {one.Groups["name"]} | {one.Groups["level"]} |")
+        );
         string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "logging.md"));
 
-        Assert.That(ids.Values, Is.Not.Empty.And.Unique);
+        Assert.That(ids.Values.Concat(generated.Select(one => one.Groups["id"].Value)), Is.Not.Empty.And.Unique);
         Assert.That(Row().Matches(page).Select(row => row.Value), Is.EquivalentTo(written.Distinct()));
     }
 
@@ -47,6 +51,9 @@ public sealed partial class LogEventsTests
 
     [GeneratedRegex(@"EventId (?<name>\w+) = new\(\s*(?<id>\d+),")]
     private static partial Regex Definition();
+
+    [GeneratedRegex(@"\[LoggerMessage\(\s*(?<id>\d+),\s*LogLevel\.(?<level>\w+)[\s\S]*?partial void (?<name>\w+)")]
+    private static partial Regex Generated();
 
     [GeneratedRegex(@"^\| \d+ \| \w+ \| \w+ \|", RegexOptions.Multiline)]
     private static partial Regex Row();

@@ -1,0 +1,187 @@
+using System.Buffers.Binary;
+using Loom.Store;
+using Microsoft.Extensions.Caching.Hybrid;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Extensions.Caching;
+
+/// <summary>
+/// Tells this server's HybridCache what other servers have set or removed. By itself, HybridCache reads the time of a
+/// tag's removal once, and believes it until the process ends.
+/// </summary>
+internal sealed class HybridCacheFollower(StoreCache cache, IServiceProvider services, ILogger log)
+    : IHostedLifecycleService,
+        IDisposable
+{
+    private const string AllEntries = LocalRemoval.TagPrefix + "*";
+
+    // Under no key that a caller would choose: the removal finds out where a HybridCache keeps its entries.
+    private const string Probe = "__LOOM_PROBE__";
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestSkew = TimeSpan.FromSeconds(5);
+
+    private readonly CancellationTokenSource stop = new();
+    private Task following = Task.CompletedTask;
+
+    /// <summary>The store is open by now, and no service has started that could read the cache.</summary>
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        following = RunAsync(stop.Token);
+        return Task.CompletedTask;
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Requests are served until all services have stopped.</summary>
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        await stop.CancelAsync().ConfigureAwait(false);
+        await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    // A host may be disposed of without a stop. The source has no timer, so it holds nothing once it is cancelled.
+    public void Dispose() => stop.Cancel();
+
+    private async Task RunAsync(CancellationToken stopped)
+    {
+        string? said = null;
+        while (true)
+        {
+            try
+            {
+                await FollowAsync(stopped).ConfigureAwait(false);
+                return;
+            }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited)
+            {
+                // A new member serves no reads either, and the store logs what it waits for.
+            }
+            catch (Exception exception) when (!stopped.IsCancellationRequested)
+            {
+                if (exception.Message != said)
+                {
+                    said = exception.Message;
+                    log.LogWarning(
+                        ExtensionEvents.CacheNotFollowed,
+                        exception,
+                        "HybridCache does not learn what other servers change. This is tried again each second"
+                    );
+                }
+            }
+
+            await Task.Delay(Pause, stopped).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns if no HybridCache runs on this cache.</summary>
+    private async Task FollowAsync(CancellationToken stopped)
+    {
+        // The watch has its beginning before any HybridCache is made, because a new one reads at once.
+        IAsyncEnumerable<WatchBatch> changes = cache.WatchAsync(stopped);
+        bool mayHaveMissed = cache.WasRead;
+        List<HybridCache> hybrids = await FindAsync().ConfigureAwait(false);
+        if (hybrids.Count == 0)
+        {
+            return;
+        }
+
+        if (mayHaveMissed)
+        {
+            await RemoveAsync(hybrids, [AllEntries]).ConfigureAwait(false);
+        }
+
+        await foreach (WatchBatch batch in changes.ConfigureAwait(false))
+        {
+            await TakeAsync(hybrids, batch, stopped).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<List<HybridCache>> FindAsync()
+    {
+        List<HybridCache> found = [];
+        foreach (
+            HybridCache hybrid in services
+                .GetServices<HybridCache>()
+                .Concat(services.GetKeyedServices<HybridCache>(KeyedService.AnyKey))
+        )
+        {
+            if (await LocalRemoval.RunAsync(hybrid, Probe).ConfigureAwait(false))
+            {
+                found.Add(hybrid);
+            }
+            else
+            {
+                log.LogInformation(
+                    ExtensionEvents.HybridCacheElsewhere,
+                    "{Type} does not keep its entries in Loom's cache, and is not told of changes there",
+                    hybrid.GetType()
+                );
+            }
+        }
+
+        return found;
+    }
+
+    private async Task TakeAsync(List<HybridCache> hybrids, WatchBatch batch, CancellationToken stopped)
+    {
+        List<string> keys = [];
+        List<string> tags = [];
+        long latest = 0;
+        foreach (WatchEvent change in batch.Events)
+        {
+            CacheEntry? entry = CacheEntry.Decode(change.Pair.Value);
+            if (entry?.Writer == cache.Writer)
+            {
+                continue;
+            }
+
+            string key = cache.NameOf(change.Pair.Key);
+            if (!key.StartsWith(LocalRemoval.TagPrefix, StringComparison.Ordinal))
+            {
+                keys.Add(key);
+            }
+            else if (entry is { Value: var stamp })
+            {
+                tags.Add(key);
+                latest = Math.Max(
+                    latest,
+                    stamp.Length == sizeof(long) ? BinaryPrimitives.ReadInt64LittleEndian(stamp.FirstSpan) : 0
+                );
+            }
+        }
+
+        // HybridCache drops what is older than the removal, which it dates by this server's clock. If the other server's
+        // clock is ahead, its entries look newer than that. So the removal is repeated when this clock has caught up.
+        long ahead = latest - cache.Now;
+        await RemoveAsync(hybrids, [.. tags, .. keys]).ConfigureAwait(false);
+        if (ahead > 0)
+        {
+            await Task.Delay(
+                    TimeSpan.FromTicks(Math.Min(ahead + (20 * TimeSpan.TicksPerMillisecond), LongestSkew.Ticks)),
+                    stopped
+                )
+                .ConfigureAwait(false);
+            await RemoveAsync(hybrids, tags).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task RemoveAsync(List<HybridCache> hybrids, List<string> keys)
+    {
+        foreach (HybridCache hybrid in hybrids)
+        {
+            foreach (string key in keys)
+            {
+                await LocalRemoval.RunAsync(hybrid, key).ConfigureAwait(false);
+            }
+        }
+    }
+}

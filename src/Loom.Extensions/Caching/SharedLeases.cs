@@ -1,0 +1,117 @@
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Security.Cryptography;
+using System.Text;
+using Loom.Store;
+
+namespace Loom.Extensions.Caching;
+
+/// <summary>
+/// The leases that delete expired entries. Entries that end at about the same time share one (decision 0038).
+/// </summary>
+/// <remarks>
+/// The end of an entry is rounded up to a slot. A slot is a power of two in seconds, and at most an eighth of the
+/// lifetime. So at most 500 slots lie in the future. A lease's id is made from its slot, so all servers use the same
+/// leases, also after a restart. One entry of the log deletes all keys of a lease, and other writes wait meanwhile.
+/// Therefore a busy slot spreads its keys over several leases.
+/// </remarks>
+internal sealed class SharedLeases(ILoomStore store, string prefix)
+{
+    private const int KeysPerTurn = 1000;
+    private const int LeasesPerSlot = 128;
+    private const int ShortestSlotSeconds = 2;
+
+    // An entry that lives longer gets no lease.
+    private const long LongestSeconds = 100L * 365 * 24 * 3600;
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<long, Slot> slots = [];
+
+    /// <summary>A lease that ends no earlier than an entry; 0 for an entry that never ends.</summary>
+    /// <param name="end">The end of the entry, in ticks.</param>
+    /// <param name="now">The present, in ticks.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the grant, which other callers may need.</param>
+    public Task<long> TakeAsync(long end, long now, CancellationToken cancellationToken)
+    {
+        long lifetime = (end - now) / TimeSpan.TicksPerSecond;
+        if (lifetime > LongestSeconds)
+        {
+            return Task.FromResult(0L);
+        }
+
+        long width = TimeSpan.TicksPerSecond << BitOperations.Log2((ulong)Math.Max(ShortestSlotSeconds, lifetime / 8));
+        long slotEnd = (end + width - 1) / width * width;
+        lock (gate)
+        {
+            Slot slot = SlotOf(slotEnd, now);
+            if (slot.Lease is null or { IsFaulted: true } || slot.Keys % KeysPerTurn == 0)
+            {
+                long id = IdOf(slotEnd, slot.Keys / KeysPerTurn % LeasesPerSlot);
+                slot.Lease = GrantAsync(id, TimeSpan.FromTicks(slotEnd - now));
+            }
+
+            slot.Keys++;
+            return slot.Lease.WaitAsync(cancellationToken);
+        }
+    }
+
+    /// <summary>The store does not have this lease any more. The next entry of its slot grants it again.</summary>
+    public void Forget(long lease)
+    {
+        lock (gate)
+        {
+            foreach (Slot slot in slots.Values)
+            {
+                if (slot.Lease is { IsCompletedSuccessfully: true } granted && granted.Result == lease)
+                {
+                    slot.Lease = null;
+                }
+            }
+        }
+    }
+
+    private Slot SlotOf(long slotEnd, long now)
+    {
+        if (!slots.TryGetValue(slotEnd, out Slot? slot))
+        {
+            foreach (long past in slots.Keys.Where(end => end <= now).ToArray())
+            {
+                slots.Remove(past);
+            }
+
+            slots[slotEnd] = slot = new Slot();
+        }
+
+        return slot;
+    }
+
+    private long IdOf(long slotEnd, long turn)
+    {
+        byte[] hash = SHA256.HashData(
+            Encoding.UTF8.GetBytes(FormattableString.Invariant($"{slotEnd} {turn} {prefix}"))
+        );
+        return Math.Max(1, BinaryPrimitives.ReadInt64LittleEndian(hash) & long.MaxValue);
+    }
+
+    private async Task<long> GrantAsync(long id, TimeSpan timeToLive)
+    {
+        try
+        {
+            await store.Leases.GrantAsync(timeToLive, id).ConfigureAwait(false);
+        }
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists)
+        {
+            // Another server or an earlier turn has granted it, for the same end.
+        }
+
+        return id;
+    }
+
+    private sealed class Slot
+    {
+        /// <summary>How many keys this server has put into the slot.</summary>
+        public long Keys { get; set; }
+
+        public Task<long>? Lease { get; set; }
+    }
+}

@@ -1,0 +1,205 @@
+using System.Buffers;
+using System.Text;
+using Loom.Store;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Logging;
+using static Loom.Store.Conditions;
+
+namespace Loom.Extensions.Caching;
+
+/// <summary>
+/// The distributed cache: one key for each entry. A read decides by the clock whether an entry has ended. A lease
+/// deletes its key a little later.
+/// </summary>
+internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistency reads, TimeProvider time, ILogger log)
+    : IBufferDistributedCache
+{
+    private const int MaxTries = 3;
+
+    // Text that is not valid is refused. Replacing its bad characters would give two keys one entry.
+    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+
+    private readonly SharedLeases leases = new(store, prefix);
+    private volatile bool wasRead;
+
+    /// <summary>Marks the entries that this server has set.</summary>
+    public long Writer { get; } = Random.Shared.NextInt64();
+
+    /// <summary>A caller has begun a read, and may remember its answer.</summary>
+    public bool WasRead => wasRead;
+
+    public long Now => time.GetUtcNow().UtcTicks;
+
+    public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
+
+    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default) =>
+        (await ReadAsync(key, token).ConfigureAwait(false))?.Value.ToArray();
+
+    public bool TryGet(string key, IBufferWriter<byte> destination) =>
+        TryGetAsync(key, destination).AsTask().GetAwaiter().GetResult();
+
+    public async ValueTask<bool> TryGetAsync(
+        string key,
+        IBufferWriter<byte> destination,
+        CancellationToken token = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(destination);
+        if (await ReadAsync(key, token).ConfigureAwait(false) is not { } entry)
+        {
+            return false;
+        }
+
+        destination.Write(entry.Value.FirstSpan);
+        return true;
+    }
+
+    public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
+        SetAsync(key, value, options).GetAwaiter().GetResult();
+
+    public Task SetAsync(
+        string key,
+        byte[] value,
+        DistributedCacheEntryOptions options,
+        CancellationToken token = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return SetAsync(key, new ReadOnlySequence<byte>(value), options, token).AsTask();
+    }
+
+    public void Set(string key, ReadOnlySequence<byte> value, DistributedCacheEntryOptions options) =>
+        SetAsync(key, value, options).AsTask().GetAwaiter().GetResult();
+
+    public async ValueTask SetAsync(
+        string key,
+        ReadOnlySequence<byte> value,
+        DistributedCacheEntryOptions options,
+        CancellationToken token = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        byte[] stored = KeyOf(key);
+        token.ThrowIfCancellationRequested();
+        if (!LocalRemoval.Takes(key))
+        {
+            long now = Now;
+            await WriteAsync(stored, new CacheEntry(EntryLifetime.Of(options, now), Writer, value), [], now, token)
+                .ConfigureAwait(false);
+        }
+    }
+
+    public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
+
+    public async Task RefreshAsync(string key, CancellationToken token = default)
+    {
+        if (await FindAsync(key, token).ConfigureAwait(false) is { } found)
+        {
+            await ExtendAsync(found, token).ConfigureAwait(false);
+        }
+    }
+
+    public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
+
+    public async Task RemoveAsync(string key, CancellationToken token = default)
+    {
+        byte[] stored = KeyOf(key);
+        token.ThrowIfCancellationRequested();
+        if (!LocalRemoval.Takes(key))
+        {
+            await store.DeleteAsync(KeyRange.Single(stored), token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The changes of all entries after this call.</summary>
+    public IAsyncEnumerable<WatchBatch> WatchAsync(CancellationToken token) =>
+        store.WatchAsync(KeyRange.Prefix(prefix), default, token);
+
+    /// <summary>The caller's key of a key in the store.</summary>
+    public string NameOf(ReadOnlyMemory<byte> stored) => Encoding.UTF8.GetString(stored.Span)[prefix.Length..];
+
+    private byte[] KeyOf(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return Strict.GetBytes(prefix + key);
+    }
+
+    private async ValueTask<CacheEntry?> ReadAsync(string key, CancellationToken token)
+    {
+        wasRead = true;
+        if (await FindAsync(key, token).ConfigureAwait(false) is not { } found)
+        {
+            return null;
+        }
+
+        try
+        {
+            await ExtendAsync(found, token).ConfigureAwait(false);
+        }
+        catch (LoomException exception)
+        {
+            // The caller asked for the value, which a store without space still has. The key may be a session's secret.
+            log.LogWarning(
+                ExtensionEvents.EntryNotExtended,
+                "An entry of the cache was read, and its sliding time was not extended: {Reason}",
+                exception.Message
+            );
+        }
+
+        return found.Entry;
+    }
+
+    private async ValueTask<Found?> FindAsync(string key, CancellationToken token)
+    {
+        byte[] stored = KeyOf(key);
+        token.ThrowIfCancellationRequested();
+        KeyValue? pair = await store.GetAsync(stored, reads, token).ConfigureAwait(false);
+        long now = Now;
+        return pair is not null && CacheEntry.Decode(pair.Value) is { } entry && now < entry.Lifetime.End
+            ? new Found(pair, entry, now)
+            : null;
+    }
+
+    /// <summary>Writes only over the version that was read: a read must not undo another caller's Set or Remove.</summary>
+    private ValueTask ExtendAsync(Found found, CancellationToken token) =>
+        found.Entry.Lifetime.NeedsExtensionAt(found.At)
+            ? WriteAsync(
+                found.Pair.Key,
+                found.Entry with
+                {
+                    Lifetime = found.Entry.Lifetime.ExtendedAt(found.At),
+                },
+                [ModRevision(found.Pair.Key) == found.Pair.ModRevision],
+                found.At,
+                token
+            )
+            : ValueTask.CompletedTask;
+
+    private async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> key,
+        CacheEntry entry,
+        Compare[] conditions,
+        long now,
+        CancellationToken token
+    )
+    {
+        byte[] value = entry.Encode();
+        for (int tries = 1; ; tries++)
+        {
+            long lease = await leases.TakeAsync(entry.Lifetime.End, now, token).ConfigureAwait(false);
+            try
+            {
+                Transaction put = new(conditions, [new PutOperation(key, value) { Lease = lease }], []);
+                await store.TransactAsync(put, null, token).ConfigureAwait(false);
+                return;
+            }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
+            {
+                // Nothing was applied. The lease was revoked, or has ended by the cluster's clock.
+                leases.Forget(lease);
+            }
+        }
+    }
+
+    private readonly record struct Found(KeyValue Pair, CacheEntry Entry, long At);
+}

@@ -1,0 +1,101 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Xml;
+using System.Xml.Linq;
+using Loom.Store;
+using Microsoft.AspNetCore.DataProtection.Repositories;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Extensions.DataProtection;
+
+/// <summary>
+/// The key ring: one key of the store for each XML element. The interface is synchronous, so calls block their thread,
+/// for <see cref="LoomOptions.RequestTimeout"/> at most.
+/// </summary>
+internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogger log) : IDeletableXmlRepository
+{
+    public IReadOnlyCollection<XElement> GetAllElements() => [.. Read().Select(Parse)];
+
+    public void StoreElement(XElement element, string friendlyName)
+    {
+        ArgumentNullException.ThrowIfNull(element);
+        byte[] xml = Encoding.UTF8.GetBytes(element.ToString(SaveOptions.DisableFormatting));
+
+        // Names need not be unique. With the hash, no element replaces another one, and one that is stored again is there once.
+        string key =
+            $"{prefix}{Uri.EscapeDataString(friendlyName ?? "")}.{Convert.ToHexStringLower(SHA256.HashData(xml), 0, 16)}";
+        store.PutAsync(Encoding.UTF8.GetBytes(key), xml).AsTask().GetAwaiter().GetResult();
+    }
+
+    /// <summary>Deletes in the order that was asked for, and stops at the first error: a revocation must outlive its key.</summary>
+    public bool DeleteElements(Action<IReadOnlyCollection<IDeletableElement>> chooseElements)
+    {
+        ArgumentNullException.ThrowIfNull(chooseElements);
+        Deletable[] elements = [.. Read().Select(pair => new Deletable(pair.Key, Parse(pair)))];
+        chooseElements(elements);
+        foreach (
+            Deletable chosen in elements
+                .Where(element => element.DeletionOrder is not null)
+                .OrderBy(element => element.DeletionOrder)
+        )
+        {
+            store.DeleteAsync(KeyRange.Single(chosen.Key)).AsTask().GetAwaiter().GetResult();
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// A server must see the key that another one has just made. But without a quorum, old keys are better than none: users
+    /// stay signed in. An empty ring is never taken on trust, because Data Protection would make a new key then.
+    /// </summary>
+    private IReadOnlyList<KeyValue> Read()
+    {
+        RangeQuery all = new(KeyRange.Prefix(prefix));
+        try
+        {
+            return store.RangeAsync(all, ReadConsistency.Linearizable).AsTask().GetAwaiter().GetResult().Pairs;
+        }
+        catch (LoomException exception)
+            when (exception.Code
+                    is LoomErrorCode.NoQuorum
+                        or LoomErrorCode.DeadlineExceeded
+                        or LoomErrorCode.LeaderChanged
+            )
+        {
+            IReadOnlyList<KeyValue> local = store.Range(all).Pairs;
+            if (local.Count == 0)
+            {
+                throw;
+            }
+
+            log.LogWarning(
+                ExtensionEvents.KeysReadLocally,
+                "The key ring is read from this replica, and may lack new keys and revocations: {Reason}",
+                exception.Message
+            );
+            return local;
+        }
+    }
+
+    private static XElement Parse(KeyValue pair)
+    {
+        try
+        {
+            return XElement.Parse(Encoding.UTF8.GetString(pair.Value.Span));
+        }
+        catch (XmlException exception)
+        {
+            // It may be a damaged revocation, so it is not skipped.
+            throw new InvalidDataException(
+                $"The key {Encoding.UTF8.GetString(pair.Key.Span)} lies among the keys of Data Protection, and holds no XML. Delete it, or choose another prefix.",
+                exception
+            );
+        }
+    }
+
+    private sealed record Deletable(ReadOnlyMemory<byte> Key, XElement Element) : IDeletableElement
+    {
+        public int? DeletionOrder { get; set; }
+    }
+}

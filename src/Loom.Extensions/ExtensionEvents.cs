@@ -1,0 +1,12 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Extensions;
+
+/// <summary>The log events of this package (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+internal static class ExtensionEvents
+{
+    public static readonly EventId EntryNotExtended = new(6001, nameof(EntryNotExtended));
+    public static readonly EventId CacheNotFollowed = new(6002, nameof(CacheNotFollowed));
+    public static readonly EventId HybridCacheElsewhere = new(6003, nameof(HybridCacheElsewhere));
+    public static readonly EventId KeysReadLocally = new(6004, nameof(KeysReadLocally));
+}

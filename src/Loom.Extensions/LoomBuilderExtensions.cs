@@ -1,0 +1,99 @@
+using Loom.Extensions;
+using Loom.Extensions.Caching;
+using Loom.Store;
+using Medallion.Threading;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+
+#pragma warning disable IDE0130 // extension methods stand beside AddLoom, so that callers find them
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Puts a store behind interfaces of .NET and of DistributedLock.</summary>
+public static class LoomBuilderExtensions
+{
+    /// <summary>
+    /// Makes this store the host's <see cref="IDistributedCache"/> and <see cref="IBufferDistributedCache"/>. Sessions and
+    /// HybridCache then run on it. What one server sets or removes also leaves the HybridCache memory of the others.
+    /// </summary>
+    /// <remarks>
+    /// Setting an entry is one write, flushed on a majority of the voters. Key and value must fit
+    /// <see cref="LoomOptions.MaxRequestBytes"/>. Errors are those of the store: <see cref="LoomException"/>. The clock is
+    /// the host's <see cref="TimeProvider"/>, unless the store has one of its own (<see cref="ILoomStore.Time"/>).
+    /// </remarks>
+    /// <param name="builder">The store.</param>
+    /// <param name="prefix">Begins the key of each entry, such as <c>cache/</c>. Put nothing else under it.</param>
+    /// <param name="configure">Changes the settings.</param>
+    /// <exception cref="InvalidOperationException">The host has a cache on Loom already.</exception>
+    public static LoomBuilder AddDistributedCache(
+        this LoomBuilder builder,
+        string prefix = "cache/",
+        Action<LoomCacheOptions>? configure = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        IServiceCollection services = builder.Services;
+        if (services.Any(service => service.ServiceType == typeof(StoreCache)))
+        {
+            throw new InvalidOperationException(
+                "AddDistributedCache was called twice, and a host has one IDistributedCache. Remove one of the calls."
+            );
+        }
+
+        LoomCacheOptions options = new();
+        configure?.Invoke(options);
+        services.AddSingleton(provider => new StoreCache(
+            builder.GetStore(provider),
+            prefix,
+            options.Reads,
+            ClockOf(builder.GetStore(provider), provider),
+            LogOf(provider)
+        ));
+
+        // Frameworks add a cache in memory as a fallback, which this one replaces.
+        services.RemoveAll<IDistributedCache>();
+        services.AddSingleton<IDistributedCache>(provider => provider.GetRequiredService<StoreCache>());
+        services.AddSingleton<IBufferDistributedCache>(provider => provider.GetRequiredService<StoreCache>());
+        services.AddHostedService(provider => new HybridCacheFollower(
+            provider.GetRequiredService<StoreCache>(),
+            provider,
+            LogOf(provider)
+        ));
+        return builder;
+    }
+
+    /// <summary>
+    /// Makes this store the host's <see cref="IDistributedLockProvider"/>. Ask for
+    /// <see cref="LoomDistributedLockProvider"/> instead to get handles with their fence.
+    /// </summary>
+    /// <param name="builder">The store.</param>
+    /// <param name="prefix">Begins the keys of each lock.</param>
+    /// <param name="configure">Changes the settings, such as the time to live (15 s).</param>
+    public static LoomBuilder AddDistributedLocks(
+        this LoomBuilder builder,
+        string prefix = "locks/",
+        Action<LoomLockOptions>? configure = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        builder.Services.AddSingleton(provider =>
+        {
+            LoomLockOptions options = new() { LoggerFactory = provider.GetService<ILoggerFactory>() };
+            configure?.Invoke(options);
+            return new LoomDistributedLockProvider(builder.GetStore(provider), prefix, options);
+        });
+        builder.Services.AddSingleton<IDistributedLockProvider>(provider =>
+            provider.GetRequiredService<LoomDistributedLockProvider>()
+        );
+        return builder;
+    }
+
+    /// <summary>A store of a test has its own clock, by which its leases end.</summary>
+    private static TimeProvider ClockOf(ILoomStore store, IServiceProvider provider) =>
+        store.Time == TimeProvider.System ? provider.GetService<TimeProvider>() ?? store.Time : store.Time;
+
+    private static ILogger LogOf(IServiceProvider provider) =>
+        provider.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Extensions.Cache");
+}

@@ -1,0 +1,14 @@
+using Loom.Store;
+
+namespace Loom.Extensions;
+
+/// <summary>Settings of the distributed cache.</summary>
+public sealed class LoomCacheOptions
+{
+    /// <summary>
+    /// How fresh a read is. Default <see cref="ReadConsistency.Linearizable"/>: each server sees what another one has just
+    /// set, as sessions need. That takes a round trip to the leader. <see cref="ReadConsistency.Local"/> needs no network
+    /// and no quorum, and may return an entry that another server has replaced or removed.
+    /// </summary>
+    public ReadConsistency Reads { get; set; } = ReadConsistency.Linearizable;
+}

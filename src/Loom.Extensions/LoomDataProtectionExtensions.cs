@@ -1,0 +1,41 @@
+using Loom.Extensions.DataProtection;
+using Loom.Store;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+#pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
+namespace Microsoft.AspNetCore.DataProtection;
+
+/// <summary>Keeps the keys of ASP.NET Core's Data Protection in a store.</summary>
+public static class LoomDataProtectionExtensions
+{
+    /// <summary>
+    /// All servers share one key ring, so each accepts the cookies and tokens of the others. A new key is flushed on a
+    /// majority of the voters before it is used. Without a quorum, a server reads the keys that its own replica has.
+    /// </summary>
+    /// <remarks>The keys are not encrypted, unless you add <c>ProtectKeysWithCertificate</c>. Backups hold them too.</remarks>
+    /// <param name="builder">What <c>AddDataProtection</c> returns.</param>
+    /// <param name="prefix">Begins the key of each element of the ring. Put nothing else under it.</param>
+    /// <param name="storeName">The name given to <c>AddKeyedLoom</c>. Default null: the store of <c>AddLoom</c>.</param>
+    public static IDataProtectionBuilder PersistKeysToLoom(
+        this IDataProtectionBuilder builder,
+        string prefix = "data-protection/",
+        string? storeName = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        builder
+            .Services.AddOptions<KeyManagementOptions>()
+            .Configure<IServiceProvider>(
+                (options, provider) =>
+                    options.XmlRepository = new StoreXmlRepository(
+                        provider.GetRequiredKeyedService<ILoomStore>(storeName),
+                        prefix,
+                        provider.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Extensions.DataProtection")
+                    )
+            );
+        return builder;
+    }
+}

@@ -1,0 +1,54 @@
+using Loom.Store;
+using Medallion.Threading;
+
+namespace Loom.Extensions;
+
+/// <summary>
+/// A lock that is held. Its lease is renewed until the handle is disposed of, however long that takes. A process that was
+/// paused may have lost the lock without knowing: write through <see cref="Store"/>, and give <see cref="Fence"/> to other
+/// systems.
+/// </summary>
+public sealed class LoomDistributedLockHandle : IDistributedSynchronizationHandle
+{
+    private readonly LockHandle hold;
+
+    // Not the token of the hold: that one is also cancelled by a release, which is no loss to DistributedLock's users.
+    // It has no timer, and is not disposed of, so that tokens that were handed out stay usable.
+    private readonly CancellationTokenSource lost = new();
+    private readonly CancellationTokenRegistration passesOn;
+    private volatile bool disposed;
+
+    internal LoomDistributedLockHandle(LockHandle hold)
+    {
+        this.hold = hold;
+        passesOn = hold.Lost.Register(lost.Cancel);
+    }
+
+    /// <summary>Cancelled when the lock is lost, as <see cref="LockHandle.Lost"/> is. A release does not cancel it.</summary>
+    /// <exception cref="ObjectDisposedException">The lock was released.</exception>
+    public CancellationToken HandleLostToken
+    {
+        get
+        {
+            ObjectDisposedException.ThrowIf(disposed, this);
+            return lost.Token;
+        }
+    }
+
+    /// <summary>The fencing token: greater than that of every earlier holder of this lock.</summary>
+    public FencingToken Fence => hold.Token;
+
+    /// <summary>Writes that fail with <see cref="FenceLostException"/> once the lock is lost or released.</summary>
+    public FencedStore Store => hold.Store;
+
+    /// <summary>Releases the lock. If the cluster cannot be reached, the lock ends with its lease. Never throws.</summary>
+    public ValueTask DisposeAsync()
+    {
+        disposed = true;
+        passesOn.Unregister();
+        return hold.DisposeAsync();
+    }
+
+    /// <summary>As <see cref="DisposeAsync"/>, and blocks the thread.</summary>
+    public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
+}

@@ -1,0 +1,187 @@
+using System.Globalization;
+using System.Text;
+using Loom.Store;
+using Orleans.Configuration;
+using static Loom.Store.Conditions;
+
+namespace Loom.Orleans.Membership;
+
+/// <summary>
+/// Orleans' membership table. A change writes a row and the table's version in one transaction, if both are still as they
+/// were read. So a change whose outcome was unknown cannot be applied again when Orleans repeats it.
+/// </summary>
+internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptions options, ClusterOptions cluster)
+    : IMembershipTable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    private readonly TableKeys keys = new(options.Prefix, cluster.ServiceId, cluster.ClusterId);
+
+    /// <summary>A table without keys has the version 0, so nothing is written. The silos may have to form Loom's cluster first.</summary>
+    public async Task InitializeMembershipTableAsync(
+        bool tryInitTableVersion,
+        CancellationToken cancellationToken = default
+    )
+    {
+        long until = Environment.TickCount64 + (long)options.StartTimeout.TotalMilliseconds;
+        while (true)
+        {
+            try
+            {
+                await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+                return;
+            }
+            catch (LoomException exception) when (Passes(exception) && Environment.TickCount64 < until)
+            {
+                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default) =>
+        TableOf(
+            (
+                await store
+                    .RangeAsync(new RangeQuery(keys.All), ReadConsistency.Linearizable, cancellationToken)
+                    .ConfigureAwait(false)
+            ).Pairs
+        );
+
+    public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
+    {
+        TransactionResult read = await store
+            .TransactAsync(t => t.Get(keys.Version).Get(keys.Row(key)).Get(keys.Heartbeat(key)), cancellationToken)
+            .ConfigureAwait(false);
+        return TableOf([.. read.Results.Cast<RangeOperationResult>().SelectMany(range => range.Result.Pairs)]);
+    }
+
+    public Task<bool> InsertRowAsync(
+        MembershipEntry entry,
+        TableVersion tableVersion,
+        CancellationToken cancellationToken = default
+    ) => WriteAsync(entry, 0, tableVersion, cancellationToken);
+
+    public Task<bool> UpdateRowAsync(
+        MembershipEntry entry,
+        string etag,
+        TableVersion tableVersion,
+        CancellationToken cancellationToken = default
+    ) =>
+        KeyText.RevisionOf(etag) is > 0 and long revision
+            ? WriteAsync(entry, revision, tableVersion, cancellationToken)
+            : Task.FromResult(false);
+
+    /// <summary>A silo whose row was deleted leaves no heartbeat behind.</summary>
+    public async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
+        await store
+            .TransactAsync(
+                t =>
+                    t.When(Exists(keys.Row(entry.SiloAddress)))
+                        .Put(keys.Heartbeat(entry.SiloAddress), SiloRow.EncodeHeartbeat(entry.IAmAliveTime)),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+
+    public async Task CleanupDefunctSiloEntriesAsync(
+        DateTimeOffset beforeDate,
+        CancellationToken cancellationToken = default
+    )
+    {
+        MembershipTableData table = await ReadAllAsync(cancellationToken).ConfigureAwait(false);
+        foreach ((MembershipEntry entry, string tag) in table.Members)
+        {
+            DateTime[] updates =
+            [
+                entry.StartTime,
+                entry.IAmAliveTime,
+                .. entry.SuspectTimes!.Select(vote => vote.Item2),
+            ];
+            if (entry.Status == SiloStatus.Dead && updates.Max() < beforeDate.UtcDateTime)
+            {
+                byte[] row = keys.Row(entry.SiloAddress);
+                await store
+                    .TransactAsync(
+                        t =>
+                            t.When(ModRevision(row) == KeyText.RevisionOf(tag))
+                                .Delete(KeyRange.Single(row))
+                                .Delete(KeyRange.Single(keys.Heartbeat(entry.SiloAddress))),
+                        cancellationToken
+                    )
+                    .ConfigureAwait(false);
+            }
+        }
+    }
+
+    public async Task DeleteMembershipTableEntriesAsync(
+        string clusterId,
+        CancellationToken cancellationToken = default
+    ) =>
+        await store
+            .DeleteAsync(new TableKeys(options.Prefix, cluster.ServiceId, clusterId).All, cancellationToken)
+            .ConfigureAwait(false);
+
+    // Orleans has replaced these methods by those above, and still requires them.
+    public Task InitializeMembershipTable(bool tryInitTableVersion) =>
+        InitializeMembershipTableAsync(tryInitTableVersion);
+
+    public Task<MembershipTableData> ReadAll() => ReadAllAsync();
+
+    public Task<MembershipTableData> ReadRow(SiloAddress key) => ReadRowAsync(key);
+
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) =>
+        InsertRowAsync(entry, tableVersion);
+
+    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        UpdateRowAsync(entry, etag, tableVersion);
+
+    public Task UpdateIAmAlive(MembershipEntry entry) => UpdateIAmAliveAsync(entry);
+
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => CleanupDefunctSiloEntriesAsync(beforeDate);
+
+    public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId);
+
+    private static bool Passes(LoomException exception) =>
+        exception.Code
+            is LoomErrorCode.NoQuorum
+                or LoomErrorCode.DeadlineExceeded
+                or LoomErrorCode.LeaderChanged
+                or LoomErrorCode.StateAwaited
+                or LoomErrorCode.Overloaded;
+
+    private async Task<bool> WriteAsync(
+        MembershipEntry entry,
+        long rowRevision,
+        TableVersion next,
+        CancellationToken cancellationToken
+    )
+    {
+        byte[] row = keys.Row(entry.SiloAddress);
+        TransactionResult result = await store
+            .TransactAsync(
+                t =>
+                    t.When(ModRevision(keys.Version) == KeyText.RevisionOf(next.VersionEtag))
+                        .When(ModRevision(row) == rowRevision)
+                        .Put(keys.Version, Encoding.UTF8.GetBytes(next.Version.ToString(CultureInfo.InvariantCulture)))
+                        .Put(row, SiloRow.Encode(entry)),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return result.Succeeded;
+    }
+
+    private MembershipTableData TableOf(IReadOnlyList<KeyValue> pairs)
+    {
+        Dictionary<string, KeyValue> byKey = pairs.ToDictionary(pair => Encoding.UTF8.GetString(pair.Key.Span));
+        List<Tuple<MembershipEntry, string>> rows = [];
+        foreach ((string key, KeyValue pair) in byKey.Where(one => one.Value.Key.Span.StartsWith(keys.Rows)))
+        {
+            KeyValue? heartbeat = byKey.GetValueOrDefault(keys.HeartbeatOf(key));
+            rows.Add(Tuple.Create(SiloRow.Decode(pair.Value, heartbeat?.Value), KeyText.TagOf(pair.ModRevision)));
+        }
+
+        TableVersion version = byKey.TryGetValue(Encoding.UTF8.GetString(keys.Version), out KeyValue? stored)
+            ? new(int.Parse(stored.Value.Span, CultureInfo.InvariantCulture), KeyText.TagOf(stored.ModRevision))
+            : new(0, KeyText.TagOf(0));
+        return new MembershipTableData(rows, version);
+    }
+}

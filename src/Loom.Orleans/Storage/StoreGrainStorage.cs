@@ -1,0 +1,125 @@
+using System.Text;
+using Loom.Store;
+using Orleans.Serialization.Serializers;
+using Orleans.Storage;
+using static Loom.Store.Conditions;
+
+namespace Loom.Orleans.Storage;
+
+/// <summary>
+/// The state of a grain is the value of PREFIX/TYPE/KEY/STATE. Each write requires the revision that its grain has read,
+/// so a second activation of a grain cannot overwrite the work of the first.
+/// </summary>
+internal sealed class StoreGrainStorage(
+    ILoomStore store,
+    string prefix,
+    IGrainStorageSerializer serializer,
+    IActivatorProvider activators
+) : IGrainStorage
+{
+    public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
+        ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
+
+    // These methods continue on the grain's own scheduler, because they change its state.
+    public async Task ReadStateAsync<T>(
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        CancellationToken cancellationToken
+    )
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+
+        // The grain may have been on another silo a moment ago.
+        if (
+            await store.GetAsync(KeyOf(stateName, grainId), ReadConsistency.Linearizable, cancellationToken)
+            is not { } pair
+        )
+        {
+            Reset(grainState);
+            return;
+        }
+
+        grainState.State = serializer.Deserialize<T>(new BinaryData(pair.Value.ToArray()))!;
+        grainState.ETag = KeyText.TagOf(pair.ModRevision);
+        grainState.RecordExists = true;
+    }
+
+    public async Task WriteStateAsync<T>(
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        CancellationToken cancellationToken
+    )
+    {
+        byte[] key = KeyOf(stateName, grainId);
+        PutOperation put = new(key, serializer.Serialize(grainState.State).ToMemory());
+        Revision written = await ChangeAsync(key, grainState.ETag, put, cancellationToken);
+        grainState.ETag = KeyText.TagOf(written.Number);
+        grainState.RecordExists = true;
+    }
+
+    public async Task ClearStateAsync<T>(
+        string stateName,
+        GrainId grainId,
+        IGrainState<T> grainState,
+        CancellationToken cancellationToken
+    )
+    {
+        byte[] key = KeyOf(stateName, grainId);
+        await ChangeAsync(key, grainState.ETag, new DeleteOperation(KeyRange.Single(key)), cancellationToken);
+        Reset(grainState);
+    }
+
+    private async Task<Revision> ChangeAsync(
+        byte[] key,
+        string? tag,
+        Operation change,
+        CancellationToken cancellationToken
+    )
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        TransactionResult result = await store.TransactAsync(
+            t =>
+                t.When(ModRevision(key) == KeyText.RevisionOf(tag))
+                    .Add(change)
+                    .Otherwise()
+                    .Range(new RangeQuery(KeyRange.Single(key)) { KeysOnly = true }),
+            cancellationToken
+        );
+        if (result.Succeeded)
+        {
+            return result.Revision;
+        }
+
+        string stored = result.Results switch
+        {
+            [RangeOperationResult { Result.Pairs: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision),
+            [] => "unknown",
+            _ => "none",
+        };
+        throw new InconsistentStateException(
+            $"The state {Encoding.UTF8.GetString(key)} has changed since this grain read it. Nothing was written. Read the state again.",
+            stored,
+            tag ?? "none"
+        );
+    }
+
+    private void Reset<T>(IGrainState<T> grainState)
+    {
+        grainState.State = activators.GetActivator<T>().Create();
+        grainState.ETag = null;
+        grainState.RecordExists = false;
+    }
+
+    private byte[] KeyOf(string stateName, GrainId grainId) =>
+        Encoding.UTF8.GetBytes(
+            $"{prefix}{KeyText.Escape(grainId.Type.AsSpan())}/{KeyText.Escape(grainId.Key.AsSpan())}/{KeyText.Escape(stateName)}"
+        );
+}

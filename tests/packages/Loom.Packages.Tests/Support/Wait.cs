@@ -1,0 +1,28 @@
+using System.Runtime.CompilerServices;
+using NUnit.Framework;
+
+namespace Loom.Packages.Tests.Support;
+
+/// <summary>Waits for a condition, long enough for the slowest machine.</summary>
+internal static class Wait
+{
+    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    public static Task UntilAsync(
+        Func<bool> condition,
+        [CallerArgumentExpression(nameof(condition))] string what = ""
+    ) => UntilAsync(() => Task.FromResult(condition()), what);
+
+    public static async Task UntilAsync(
+        Func<Task<bool>> condition,
+        [CallerArgumentExpression(nameof(condition))] string what = ""
+    )
+    {
+        long until = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
+        while (!await condition())
+        {
+            Assert.That(Environment.TickCount64, Is.LessThan(until), what);
+            await Task.Delay(20);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+using System.Xml.Linq;
+using Loom.Packages.Tests.Support;
+using Loom.Store;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.AspNetCore.DataProtection.Repositories;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using NUnit.Framework;
+
+namespace Loom.Packages.Tests.Web;
+
+/// <summary>Goal: the key ring loses no element, and serves without a quorum.</summary>
+internal sealed class DataProtectionTests
+{
+    [Test]
+    public async Task Keys_are_revoked_and_deleted_and_elements_of_one_name_are_all_kept()
+    {
+        await using Fleet fleet = await Fleet.StartAsync(1, (loom, _) =>
+            loom.Services.AddDataProtection().PersistKeysToLoom()
+        );
+        XmlKeyManager manager = (XmlKeyManager)fleet.Get<IKeyManager>();
+        IKey first = manager.GetAllKeys().Single();
+        IKey second = manager.CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(30));
+
+        manager.RevokeKey(first.KeyId, "leaked");
+        Assert.That(
+            manager.GetAllKeys().Where(key => key.IsRevoked).Select(key => key.KeyId),
+            Is.EqualTo(new[] { first.KeyId })
+        );
+        Assert.That(manager.DeleteKeys(key => key.IsRevoked), Is.True);
+        Assert.That(manager.GetAllKeys().Select(key => key.KeyId), Is.EqualTo(new[] { second.KeyId }));
+
+        IXmlRepository ring = fleet.Get<IOptions<KeyManagementOptions>>().Value.XmlRepository!;
+        foreach (string text in (string[])["1", "2", "2"])
+        {
+            ring.StoreElement(new XElement("note", text), "same");
+        }
+
+        Assert.That(
+            ring.GetAllElements().Where(element => element.Name == "note").Select(element => element.Value),
+            Is.EquivalentTo(new[] { "1", "2" })
+        );
+        await fleet.Get<ILoomStore>().PutAsync("data-protection/stray"u8.ToArray(), "text"u8.ToArray());
+        Assert.That(
+            ring.GetAllElements,
+            Throws.InstanceOf<InvalidDataException>().With.Message.Contains("data-protection/stray")
+        );
+    }
+
+    [Test]
+    public async Task Without_a_quorum_a_server_reads_the_keys_that_it_has()
+    {
+        await using Fleet fleet = await Fleet.StartAsync(2, (loom, server) =>
+        {
+            if (server == 1)
+            {
+                loom.Services.AddDataProtection().PersistKeysToLoom();
+            }
+        });
+        Guid made = fleet
+            .Get<IKeyManager>(1)
+            .CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(30))
+            .KeyId;
+
+        await fleet[0].StopAsync();
+        await Wait.UntilAsync(() => fleet.Get<ILoomStore>(1).Status.Raft.NoQuorum);
+
+        Assert.That(fleet.Get<IKeyManager>(1).GetAllKeys().Select(key => key.KeyId), Does.Contain(made));
+    }
+}
