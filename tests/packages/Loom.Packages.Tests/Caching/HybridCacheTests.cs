@@ -2,7 +2,9 @@ using Loom.Packages.Tests.Support;
 using Loom.Store;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
+using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using NUnit.Framework;
 
 namespace Loom.Packages.Tests.Caching;
@@ -86,7 +88,7 @@ internal sealed class HybridCacheTests
         await using Fleet fleet = await Fleet.StartAsync(2, (loom, _) =>
         {
             loom.AddDistributedCache().Services.AddKeyedHybridCache("near");
-            loom.Services.AddKeyedSingleton<IDistributedCache, MemoryDistributedCache>("other");
+            loom.Services.AddKeyedSingleton<IDistributedCache, OtherCache>("other");
             loom.Services.AddHybridCache(options => options.DistributedCacheServiceKey = "other");
         });
         await AllFollowAsync(fleet, 2);
@@ -130,6 +132,9 @@ internal sealed class HybridCacheTests
                 Look,
                 [key == "apple" ? "fruit" : "other"]
             );
+
+    /// <summary>HybridCache ignores a distributed cache whose type is exactly the one in memory.</summary>
+    private sealed class OtherCache() : MemoryDistributedCache(Options.Create(new MemoryDistributedCacheOptions()));
 
     private sealed class ShiftedClock(TimeSpan shift) : TimeProvider
     {
