@@ -105,6 +105,19 @@ internal sealed class HybridCacheTests
     }
 
     [Test]
+    public async Task What_a_server_remembered_while_it_could_not_watch_is_dropped()
+    {
+        await using Fleet fleet = await Fleet.StartAsync(
+            1,
+            (loom, _) => loom.AddDistributedCache().Services.AddHybridCache(),
+            // The store is not open yet, so the entry stays in memory only.
+            server => server.Services.GetRequiredService<HybridCache>().SetAsync("apple", "old", Day).AsTask().Wait()
+        );
+
+        await Wait.UntilAsync(async () => await LookAsync(fleet, 0, "apple") is null);
+    }
+
+    [Test]
     public async Task Servers_use_the_same_lease_for_the_same_end()
     {
         await using Fleet fleet = await Fleet.StartAsync(2, (loom, _) => loom.AddDistributedCache());
