@@ -18,6 +18,9 @@ internal sealed class Commit
     /// <summary>The keys that were read. All callers take their turns in this order, so none waits in a circle.</summary>
     private readonly SortedSet<string> keys = new(StringComparer.Ordinal);
 
+    /// <summary>The key of each write that rests on a read.</summary>
+    private readonly Dictionary<Operation, string> writes = new(ReferenceEqualityComparer.Instance);
+
     private Commit(ILoomStore store) => Store = store;
 
     public ILoomStore Store { get; }
@@ -98,8 +101,10 @@ internal sealed class Commit
 
     public TransactionBuilder Add(TransactionBuilder builder, string key, Transaction write)
     {
+        NestedOperation operation = OrRefuse(key, write);
         keys.Add(key);
-        return builder.Add(OrRefuse(key, write));
+        writes.Add(operation, key);
+        return builder.Add(operation);
     }
 
     private static (Commit, Transaction) Build(ILoomStore store, Action<TransactionBuilder> build)
@@ -110,11 +115,30 @@ internal sealed class Commit
         try
         {
             build(builder);
-            return (commit, builder.Build());
+            Transaction transaction = builder.Build();
+            commit.RequireEachKeyOnce(transaction.Success);
+            commit.RequireEachKeyOnce(transaction.Failure);
+            return (commit, transaction);
         }
         finally
         {
             Running.Remove(builder);
+        }
+    }
+
+    /// <summary>
+    /// The store, like etcd, takes a nested delete after a nested put of the same key. But the delete was planned without
+    /// the put, and would leave its index entries behind.
+    /// </summary>
+    private void RequireEachKeyOnce(IReadOnlyList<Operation> branch)
+    {
+        HashSet<string> written = [];
+        foreach (Operation operation in branch)
+        {
+            if (writes.TryGetValue(operation, out string? key) && !written.Add(key))
+            {
+                throw TypedFaults.WrittenTwice(key);
+            }
         }
     }
 

@@ -33,6 +33,7 @@ public sealed partial class LoomMap<TKey, TValue>
         return SharedLeases
             .Of(Store)
             .WriteAsync(
+                Layout.Name,
                 timeToLive,
                 lease => writes.PutAsync(id, value, bytes, lease, cancellationToken),
                 cancellationToken

@@ -62,7 +62,9 @@ internal static class PlainRecords
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        return SharedLeases.Of(writer.Store).WriteAsync(timeToLive, id => writer.PutAsync(bytes, value, id, ct), ct);
+        return SharedLeases
+            .Of(writer.Store)
+            .WriteAsync("", timeToLive, id => writer.PutAsync(bytes, value, id, ct), ct);
     }
 
     /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
@@ -109,9 +111,11 @@ internal static class PlainRecords
         byte[] bytes = KeyText.Bytes(key);
         KeyValue? old = store.Get(bytes);
         T? value = update(old is null ? default : serializer.Read(key, old.Value));
+
+        // The put keeps the lease without naming it. To name it, a user needs rights to all keys that share it.
         Operation write = value is null
             ? new DeleteOperation(KeyRange.Single(bytes))
-            : new PutOperation(bytes, serializer.Write(value)) { Lease = old?.Lease ?? 0 };
+            : new PutOperation(bytes, serializer.Write(value)) { IgnoreLease = old is { Lease: not 0 } };
         return (new Transaction([ModRevision(bytes) == (old?.ModRevision ?? 0)], [write], []), value);
     }
 

@@ -27,13 +27,22 @@ internal sealed class SharedLeases(ILoomStore store)
     public static SharedLeases Of(ILoomStore store) => OfStores.GetValue(store, static own => new SharedLeases(own));
 
     /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
-    public async ValueTask<T> WriteAsync<T>(TimeSpan timeToLive, Func<long, ValueTask<T>> write, CancellationToken ct)
+    /// <remarks>
+    /// Only writes to the same <paramref name="map"/> share a lease; the empty name stands for plain keys. An update puts
+    /// index entries under the record's lease, and its user may have rights to that map alone.
+    /// </remarks>
+    public async ValueTask<T> WriteAsync<T>(
+        string map,
+        TimeSpan timeToLive,
+        Func<long, ValueTask<T>> write,
+        CancellationToken ct
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         for (int tries = 1; ; tries++)
         {
             ct.ThrowIfCancellationRequested();
-            Shared lease = Take(timeToLive.TotalSeconds);
+            Shared lease = Take(map, timeToLive.TotalSeconds);
             long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
             try
             {
@@ -49,9 +58,9 @@ internal sealed class SharedLeases(ILoomStore store)
 
     /// <summary>
     /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
-    /// slack away from all others, whatever times the callers ask for.
+    /// slack away from all others of its map, whatever times the callers ask for.
     /// </summary>
-    private Shared Take(double seconds)
+    private Shared Take(string map, double seconds)
     {
         double slack = Math.Max(1, seconds / 100);
         long clusterTime = ClusterTime();
@@ -59,7 +68,10 @@ internal sealed class SharedLeases(ILoomStore store)
         lock (gate)
         {
             Shared? lease = known.FindLast(one =>
-                one.Left(now, clusterTime) is var left && left >= seconds && left <= Math.Ceiling(seconds + (2 * slack))
+                one.Map == map
+                && one.Left(now, clusterTime) is var left
+                && left >= seconds
+                && left <= Math.Ceiling(seconds + (2 * slack))
             );
             if (lease is null)
             {
@@ -69,7 +81,7 @@ internal sealed class SharedLeases(ILoomStore store)
                     known.RemoveAt(0);
                 }
 
-                known.Add(lease = new Shared(Math.Ceiling(seconds + slack), now, GrantAsync));
+                known.Add(lease = new Shared(Math.Ceiling(seconds + slack), now, GrantAsync) { Map = map });
             }
 
             if (++lease.Puts == MaxPuts)
@@ -133,6 +145,8 @@ internal sealed class SharedLeases(ILoomStore store)
             Seconds = seconds;
             Id = new Lazy<Task<long>>(() => grant(this));
         }
+
+        public required string Map { get; init; }
 
         public double Seconds { get; }
 

@@ -21,6 +21,12 @@ internal static class TypedFaults
             )
         );
 
+    public static LoomException WrittenTwice(string key) =>
+        new(
+            LoomErrorCode.DuplicateKey,
+            $"{LoomError.NameOf(LoomErrorCode.DuplicateKey)}: The transaction writes the record {KeyText.Show(key)} twice. Nothing was applied. Leave one of the writes out."
+        );
+
     public static LoomException Unreadable(string key, Type type, Exception inner) =>
         new(
             LoomErrorCode.UnreadableRecord,

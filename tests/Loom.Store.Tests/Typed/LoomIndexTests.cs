@@ -95,6 +95,18 @@ internal sealed class LoomIndexTests
     }
 
     [Test]
+    public async Task A_commit_that_puts_a_record_and_then_deletes_it_leaves_no_entry_behind()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> map = new Users(store).Map;
+        Assert.That(
+            async () => await store.CommitAsync(t => t.Put(map, 1, new User("a", 1)).Delete(map, 1)),
+            Refused(LoomErrorCode.DuplicateKey)
+        );
+        Assert.That(store.RawKeys(), Is.Empty);
+    }
+
+    [Test]
     public async Task A_commit_with_a_wrong_read_of_its_own_is_not_repeated()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

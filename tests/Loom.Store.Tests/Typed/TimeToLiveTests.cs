@@ -71,6 +71,43 @@ internal sealed class TimeToLiveTests
     }
 
     [Test]
+    public async Task A_user_updates_its_record_whatever_else_was_put_with_the_same_time([Values] bool inMap)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await store.Auth.AddUserAsync("root", null);
+        await store.Auth.GrantRoleAsync("root", "root");
+        await store.Auth.AddUserAsync("ann", null);
+        await store.Auth.AddRoleAsync("own");
+        await store.Auth.GrantPermissionAsync("own", new(PermissionKind.ReadWrite, KeyRange.Prefix("own/")));
+        await store.Auth.GrantRoleAsync("ann", "own");
+        await store.Auth.EnableAsync();
+        await using ILoomStore ann = store.As(LoomIdentity.OfUser("ann"));
+        await store.PutAsync("secret", 1, Day);
+        await new LoomMap<int, int>(store, "secrets").PutAsync(1, 1, Day);
+
+        if (inMap)
+        {
+            await Own(store).PutAsync(1, 1, Day);
+            Assert.That(await Own(ann).UpdateAsync(1, n => n + 1), Is.EqualTo(2));
+        }
+        else
+        {
+            await store.PutAsync("own/n", 1, Day);
+            Assert.That(await ann.AddAsync("own/n", 1), Is.EqualTo(2));
+        }
+
+        await store.PassAsync(node, Day * 2);
+        Assert.That(store.RawKeys(), Is.Empty, "the update has kept the time");
+
+        static LoomMap<int, int> Own(ILoomStore user)
+        {
+            LoomMap<int, int> map = new(user, "own");
+            map.AddIndex("value", n => n);
+            return map;
+        }
+    }
+
+    [Test]
     public async Task A_lease_that_was_revoked_or_never_confirmed_is_not_used_again()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
