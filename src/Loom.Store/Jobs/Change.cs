@@ -9,10 +9,7 @@ internal sealed class Change
 
     private TaskCompletionSource? waiting;
 
-    public Task Next =>
-        LazyInitializer
-            .EnsureInitialized(ref waiting, () => new(TaskCreationOptions.RunContinuationsAsynchronously))
-            .Task;
+    public Task Next => (Volatile.Read(ref waiting) ?? Begin()).Task;
 
     /// <summary>Returns at the change, at the given time of the wall clock, or earlier.</summary>
     public static async Task WaitAsync(Task change, DateTimeOffset? until, TimeProvider time, CancellationToken token)
@@ -47,4 +44,11 @@ internal sealed class Change
     }
 
     public void Tell() => Interlocked.Exchange(ref waiting, null)?.TrySetResult();
+
+    /// <summary>Not LazyInitializer: that reads the field once more, and <see cref="Tell"/> may have emptied it.</summary>
+    private TaskCompletionSource Begin()
+    {
+        TaskCompletionSource fresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        return Interlocked.CompareExchange(ref waiting, fresh, null) ?? fresh;
+    }
 }

@@ -58,7 +58,7 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
             {
                 return await worker.ClaimAsync(stop).ConfigureAwait(false);
             }
-            catch (LoomException fault) when (CanBeMended(fault))
+            catch (LoomException fault) when (CanBeMended(fault) && !parts.View.HasFailed)
             {
                 long now = Environment.TickCount64;
                 long due = Volatile.Read(ref nextComplaint);
@@ -86,8 +86,10 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
         {
             parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
         }
-        catch (LoomException refusal)
+        catch (Exception refusal)
+            when (refusal is LoomException or (InvalidOperationException and not ObjectDisposedException))
         {
+            // InvalidOperationException: the handler has not awaited its own call to end the job. The fence decides.
             parts.Log.EndNotSaved(job.Id, parts.Keys.Queue, refusal.Message);
 
             // Given back, the job is due at once. Without a pause it would run again and again.

@@ -18,6 +18,9 @@ internal sealed class QueueView(ILoomStore store, JobQueue queue)
 
     public Change SchedulesChanged { get; } = new();
 
+    /// <summary>The view follows its queue no more, and never will again.</summary>
+    public bool HasFailed => Volatile.Read(ref failure) is not null;
+
     /// <summary>Follows the queue until it is stopped. A lasting fault ends it, and every later call gets that fault.</summary>
     public async Task FollowAsync(CancellationToken stop)
     {

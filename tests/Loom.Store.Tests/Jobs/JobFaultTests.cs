@@ -1,0 +1,227 @@
+using Loom.Testing;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>
+/// J1 to J3 under random faults. The seed chooses the faults, and the threads choose where each one hits. Every outcome
+/// of that must pass.
+/// </summary>
+internal sealed class JobFaultTests
+{
+    private const int Steps = 3;
+
+    [Test]
+    public async Task Every_job_ends_and_each_of_its_writes_is_applied_once([Range(1, 6)] int seed)
+    {
+        TestRun.RequireTimeFor(seed);
+        await using Storm storm = new(seed);
+        for (int i = 0; i < TestRun.Samples(600); i++)
+        {
+            await storm.StepAsync();
+        }
+
+        ILoomStore store = await storm.CalmAsync();
+        LoomJobs jobs = new(store, "q");
+        string[] done = await jobs.IdsAsync(JobState.Done);
+        string[] cancelled = await jobs.IdsAsync(JobState.Cancelled);
+        Assert.That(done.Concat(cancelled), Is.EquivalentTo(storm.Ids));
+        Assert.That(cancelled, Is.SubsetOf(storm.MaybeCancelled).And.SupersetOf(storm.Cancelled));
+        Assert.That(store.Range(new(KeyRange.Prefix("out/"))).Pairs.Select(pair => pair.Version), Is.All.EqualTo(1));
+        Assert.That(store.Get<int>("total"), Is.EqualTo(done.Length));
+        foreach (string id in storm.Ids)
+        {
+            int steps = done.Contains(id) ? Steps + 1 : (await jobs.GetAsync(id))!.Progress.Length;
+            Assert.That(store.Range(new(KeyRange.Prefix($"out/{id}/"))).Pairs, Has.Count.EqualTo(steps), id);
+        }
+    }
+
+    private sealed record Worker(LoomTestProcess Process, CancellationTokenSource Stop, Task Running)
+    {
+        public bool IsKilled { get; set; }
+    }
+
+    /// <summary>A cluster with one worker in each datacenter that runs, and the faults that hit them.</summary>
+    private sealed class Storm : IAsyncDisposable
+    {
+        private readonly LoomTestCluster cluster = new();
+        private readonly Dictionary<string, Worker> workers = [];
+        private readonly List<Worker> all = [];
+        private readonly Random random;
+
+        // Handlers take a permit for each write, so faults find them in the middle of their jobs.
+        private readonly SemaphoreSlim permits = new(0);
+
+        public Storm(int seed)
+        {
+            random = new Random(seed);
+            cluster.Datacenters.ToList().ForEach(StartWorker);
+        }
+
+        public List<string> Ids { get; } = [];
+
+        public HashSet<string> MaybeCancelled { get; } = [];
+
+        public HashSet<string> Cancelled { get; } = [];
+
+        public async Task StepAsync()
+        {
+            string name = cluster.Datacenters[random.Next(cluster.Datacenters.Count)];
+            if (!workers.TryGetValue(name, out Worker? worker))
+            {
+                cluster.Restart(name);
+                StartWorker(name);
+                return;
+            }
+
+            permits.Release();
+            try
+            {
+                await ActAsync(name, worker);
+            }
+            catch (LoomException fault) when (Loom.Store.Locks.Retries.IsPassing(fault))
+            {
+                // The datacenter is cut off.
+            }
+
+            await Task.Delay(1);
+        }
+
+        /// <summary>Ends all faults, lets all jobs end, and stops the workers. Returns a store to look at.</summary>
+        public async Task<ILoomStore> CalmAsync()
+        {
+            cluster.Heal();
+            foreach (string name in cluster.Datacenters.Except(workers.Keys).ToList())
+            {
+                cluster.Restart(name);
+                StartWorker(name);
+            }
+
+            await Task.WhenAll(all.Select(worker => worker.Process.ResumeAsync()));
+            permits.Release(1_000_000);
+            LoomStore store = cluster[cluster.Datacenters[0]];
+            foreach (string id in Ids)
+            {
+                // The first enqueue may have failed. If it has not, this one must change nothing.
+                await EnqueueAsync(store, id);
+            }
+
+            await UntilAsync(
+                async () =>
+                {
+                    await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
+                    return store.Range(new(KeyRange.Prefix("loom/jobs/q/live/"))).Pairs.Count == 0;
+                },
+                "all jobs have ended"
+            );
+            await Task.WhenAll(all.Select(StopAsync)).WaitAsync(Limit);
+            return store;
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            all.ForEach(worker => worker.Stop.Cancel());
+            await cluster.DisposeAsync();
+            all.ForEach(worker => worker.Stop.Dispose());
+            permits.Dispose();
+        }
+
+        private static async Task StopAsync(Worker worker)
+        {
+            await worker.Stop.CancelAsync();
+            try
+            {
+                await worker.Running;
+            }
+            catch (LoomException fault) when (worker.IsKilled && fault.Code == LoomErrorCode.Stopped) { }
+        }
+
+        private static Task<string> EnqueueAsync(ILoomStore store, string id) =>
+            new LoomJobs(store, "q").EnqueueAsync(default, new() { Key = id, MaxAttempts = int.MaxValue }).AsTask();
+
+        private async Task ActAsync(string name, Worker worker)
+        {
+            switch (random.Next(24))
+            {
+                case 0:
+                    cluster.Cut(name);
+                    break;
+                case 1 or 2 or 3:
+                    cluster.CutDuringNextWrite(name);
+                    break;
+                case 4:
+                    worker.IsKilled = true;
+                    workers.Remove(name);
+                    await cluster.KillAsync(name);
+                    break;
+                case 5:
+                    worker.IsKilled = true;
+                    worker.Process.Kill();
+                    StartWorker(name);
+                    break;
+                case 6:
+                    await worker.Stop.CancelAsync();
+                    StartWorker(name);
+                    break;
+                case 7:
+                    worker.Process.Pause();
+                    break;
+                case 8 or 9:
+                    await worker.Process.ResumeAsync();
+                    break;
+                case 10 when Ids.Count > 0:
+                    await CancelAsync(name, Ids[^random.Next(1, Math.Min(Ids.Count, 5) + 1)]);
+                    break;
+                case 11 or 12 or 13:
+                    await cluster.AdvanceAsync(TimeSpan.FromSeconds(random.Next(1, 12)));
+                    break;
+                case < 19:
+                    cluster.Heal();
+                    break;
+                default:
+                    Ids.Add($"job{Ids.Count}");
+                    await EnqueueAsync(cluster[name], Ids[^1]);
+                    break;
+            }
+        }
+
+        private async Task CancelAsync(string name, string id)
+        {
+            MaybeCancelled.Add(id);
+            if (await new LoomJobs(cluster[name], "q").CancelAsync(id))
+            {
+                Cancelled.Add(id);
+            }
+        }
+
+        private void StartWorker(string name)
+        {
+            LoomTestProcess process = cluster.StartProcess(name);
+            CancellationTokenSource stop = new();
+            JobWorkerOptions options = new()
+            {
+                Concurrency = 2,
+                MaxRetryDelay = TimeSpan.FromSeconds(1),
+                KeepDone = TimeSpan.FromDays(365),
+            };
+            Task running = new LoomJobs(process.Store, "q").RunAsync(HandleAsync, options, stop.Token);
+            all.Add(workers[name] = new Worker(process, stop, running));
+        }
+
+        /// <summary>The progress is one byte for each step.</summary>
+        private async Task HandleAsync(JobClaim job, CancellationToken token)
+        {
+            for (int step = job.Progress.Length + 1; step <= Steps; step++)
+            {
+                await permits.WaitAsync(token);
+                string key = $"out/{job.Id}/{step}";
+                await job.HeartbeatAsync((ReadOnlyMemory<byte>)new byte[step], t => t.Put(key, 1), token);
+            }
+
+            await permits.WaitAsync(token);
+            await job.CompleteAsync(t => t.Put($"out/{job.Id}/result", 1).Update<int>("total", n => n + 1), token);
+        }
+    }
+}

@@ -1,0 +1,106 @@
+using Loom.Raft;
+using Loom.Store.Jobs;
+using Loom.Store.Tests.Typed;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>A worker ends only for a reason, and never idles because of one.</summary>
+internal sealed class JobRunnerTests
+{
+    [Test]
+    public async Task A_waiter_gets_a_task_while_changes_are_told()
+    {
+        Change change = new();
+        using CancellationTokenSource stop = new();
+        Task telling = Task.Factory.StartNew(
+            () =>
+            {
+                while (!stop.IsCancellationRequested)
+                {
+                    change.Tell();
+                }
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+        try
+        {
+            for (int i = TestRun.Samples(2_000_000); i > 0; i--)
+            {
+                _ = change.Next;
+                change.Tell();
+            }
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await telling;
+        }
+    }
+
+    [Test]
+    public async Task A_handler_that_does_not_await_its_completion_does_not_end_the_worker()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        using CancellationTokenSource stop = new();
+        int refusals = 0;
+        node.Fault = isWrite =>
+            isWrite && Interlocked.Decrement(ref refusals) >= 0 ? new(RaftErrorCode.Overloaded, "busy") : null;
+        string first = await jobs.EnqueueAsync(default);
+        Task running = jobs.RunAsync(
+            (job, token) =>
+            {
+                if (job.Id == first)
+                {
+                    Volatile.Write(ref refusals, 1);
+                    _ = job.CompleteAsync(CancellationToken.None).AsTask();
+                }
+
+                return Task.CompletedTask;
+            },
+            new() { TimeToLive = TimeSpan.FromHours(1) },
+            stop.Token
+        );
+
+        await UntilAsync(async () => running.IsCompleted || await IsDoneAsync(first), "the first job is done");
+        await stop.CancelAsync();
+        await running.WaitAsync(Limit);
+        Assert.That(await IsDoneAsync(first));
+
+        async Task<bool> IsDoneAsync(string id) => (await jobs.InfoAsync(id)).State == JobState.Done;
+    }
+
+    [Test]
+    public async Task A_worker_that_cannot_follow_its_queue_any_more_says_so()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        int reads = 0;
+        ILoomStore once = OtherProcess.Of(store, call =>
+        {
+            if (call == nameof(ILoomStore.TransactAsync) && reads++ == 0)
+            {
+                throw new LoomException(LoomErrorCode.AuthRevisionOld, "users have changed");
+            }
+        });
+
+        Task running = new LoomJobs(once, "q").RunAsync((_, _) => Task.CompletedTask);
+        Assert.That(async () => await running.WaitAsync(Limit), Shop.Refused(LoomErrorCode.AuthRevisionOld));
+    }
+
+    [Test]
+    public async Task An_error_may_be_cut_in_the_middle_of_a_character()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(new() { TimeToLive = TimeSpan.FromHours(1) });
+        string id = await jobs.EnqueueAsync(default);
+        await using JobClaim job = await worker.NextAsync();
+        await job.FailAsync(new string('x', 1999) + "\U0001F600", retry: false);
+        Assert.That((await jobs.InfoAsync(id)).Error, Does.StartWith("xxx"));
+    }
+}
