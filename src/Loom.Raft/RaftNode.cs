@@ -7,6 +7,7 @@ using Loom.Raft.Snapshots;
 using Loom.Raft.Topology;
 using Loom.Raft.Transport;
 using Loom.Shared;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Raft;
@@ -61,6 +62,7 @@ public sealed class RaftNode : IRaftNode
         Task.Run(
             () =>
             {
+                WarnOutsideLinux(settings.Log);
                 try
                 {
                     ReplicaHost host = new(settings, machine);
@@ -90,6 +92,16 @@ public sealed class RaftNode : IRaftNode
             Lanes = LaneSettings.For(copy.HeartbeatInterval, copy.ElectionTimeout, copy.MaxProposalBytes),
             Tls = OpenTls(copy),
         };
+    }
+
+    private static void WarnOutsideLinux(ILogger log)
+    {
+        if (!NativeCalls.IsLinux)
+        {
+            log.LogWarning(
+                "Loom runs here with portable system calls, for development only. Run production on Linux: only there is durability tested"
+            );
+        }
     }
 
     /// <summary>Before the directory is touched.</summary>

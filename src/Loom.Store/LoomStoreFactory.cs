@@ -57,7 +57,7 @@ internal static class LoomStoreFactory
                 node,
                 machine,
                 copy,
-                () => new DriveInfo(copy.DataDirectory).AvailableFreeSpace,
+                () => Posix.FreeBytes(copy.DataDirectory),
                 metrics: new StoreMetrics(copy.Name)
             );
         }

@@ -40,7 +40,7 @@ public sealed class ArchitectureTests
         ("System.Threading.Timer", "time is an input (T1)", []),
         ("System.Threading.PeriodicTimer", "time is an input (T1)", []),
         ("System.Timers.Timer", "time is an input (T1)", []),
-        ("System.Diagnostics.Stopwatch", "time is an input (T1)", []),
+        ("System.Diagnostics.Stopwatch", "time is an input (T1); outside Linux it is the clock", ["Shared"]),
         ("System.TimeProvider", "time is an input (T1)", []),
         ("System.DateTime::get_Now", "time is an input (T1)", []),
         ("System.DateTime::get_UtcNow", "time is an input (T1)", []),

@@ -199,6 +199,21 @@ internal sealed class RestartTests
         Assert.That(refused.Message, Does.Contain(options.DataDirectory).And.Contain("start the member again"));
     }
 
+    // .NET lists files under the normalized path, which is shorter than the one that was given.
+    [Test]
+    public async Task A_store_opens_again_in_a_directory_whose_path_has_doubled_separators()
+    {
+        LoomOptions options = new() { DataDirectory = root + "///live" };
+        await using (LoomStore first = await LoomStore.OpenAsync(options))
+        {
+            await first.PutAsync(Key(0), Key(1));
+            Records.CheckpointDirectory.CopyAtRest(Path.Combine(root, "live"), Path.Combine(root, "copy"));
+        }
+
+        await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "///copy" });
+        Assert.That(again.Get(Key(0))?.Value.ToArray(), Is.EqualTo(Key(1)));
+    }
+
     // What the caller of a failed member is told: repair the cause, and start it again. Method: the disk of the records
     // fails under large values, and works again.
     [Test]

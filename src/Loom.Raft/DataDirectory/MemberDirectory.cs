@@ -152,6 +152,11 @@ internal sealed class MemberDirectory : IDisposable
         // The old lock goes with the old directory and is held until the new one is ours.
         IDisposable old = hold;
         string aside;
+        if (!NativeCalls.IsLinux && !NativeCalls.IsMacOS)
+        {
+            // Windows renames no directory with an open file. So it also refuses if another process takes the lock now.
+            old.Dispose();
+        }
         try
         {
             aside = DamagedDirectory.SetAside(path);

@@ -22,7 +22,7 @@ internal sealed class DirectoryLock : IDisposable
         try
         {
             Make(Path.GetFullPath(directory));
-            SafeFileHandle? handle = Posix.TryLock(Path.Combine(directory, "lock"));
+            SafeFileHandle? handle = FileLock.TryTake(Path.Combine(directory, "lock"), create: true);
             return handle is not null ? new DirectoryLock(handle) : throw InUse(directory);
         }
         catch (IOException e)
@@ -45,7 +45,7 @@ internal sealed class DirectoryLock : IDisposable
         }
         try
         {
-            return new DirectoryLock(Posix.TryLockExisting(path) ?? throw InUse(directory));
+            return new DirectoryLock(FileLock.TryTake(path, create: false) ?? throw InUse(directory));
         }
         catch (IOException e)
         {
@@ -107,5 +107,5 @@ internal sealed class DirectoryLock : IDisposable
         }
     }
 
-    public void Dispose() => Posix.Unlock(handle);
+    public void Dispose() => FileLock.Release(handle);
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Shared;
 
 namespace Loom.Raft.Platform;
 
@@ -8,13 +9,13 @@ namespace Loom.Raft.Platform;
 /// delays of the demo's WAN need better than a millisecond), and a set without a sleeper is one interlocked exchange.
 /// Elsewhere a monitor does the same.
 /// </summary>
-internal sealed partial class Signal
+internal sealed class Signal
 {
     private const int Idle = 0;
     private const int IsSet = 1;
     private const int Sleeping = 2;
 
-    private static readonly bool UseFutex = OperatingSystem.IsLinux() && FutexNumber() != 0;
+    private static readonly bool UseFutex = NativeCalls.IsLinux && FutexNumber() != 0;
 
     // Pinned for the life of the signal: the kernel is given its address.
     private readonly int[] state = GC.AllocateArray<int>(1, pinned: true);
@@ -76,10 +77,10 @@ internal sealed partial class Signal
 
     private unsafe void Sleep(long nanoseconds)
     {
-        TimeSpec timeout = new(nanoseconds / 1_000_000_000, nanoseconds % 1_000_000_000);
+        NativeCalls.TimeSpec timeout = new(nanoseconds / 1_000_000_000, nanoseconds % 1_000_000_000);
         fixed (int* address = state)
         {
-            _ = Futex(FutexNumber(), address, 0 | PrivateFutex, Sleeping, &timeout);
+            _ = NativeCalls.FutexWait(FutexNumber(), address, 0 | PrivateFutex, Sleeping, &timeout);
         }
     }
 
@@ -87,7 +88,7 @@ internal sealed partial class Signal
     {
         fixed (int* address = state)
         {
-            _ = FutexWake(FutexNumber(), address, 1 | PrivateFutex, 1, null);
+            _ = NativeCalls.FutexWake(FutexNumber(), address, 1 | PrivateFutex, 1);
         }
     }
 
@@ -100,23 +101,4 @@ internal sealed partial class Signal
             Architecture.Arm64 => 98,
             _ => 0,
         };
-
-    private readonly struct TimeSpec(long seconds, long nanoseconds)
-    {
-        public readonly long Seconds = seconds;
-        public readonly long Nanoseconds = nanoseconds;
-    }
-
-    [LibraryImport("libc", EntryPoint = "syscall")]
-    private static unsafe partial long Futex(long number, int* address, int operation, int value, TimeSpec* timeout);
-
-    // Never blocks, so the thread need not tell the garbage collector that it left.
-    [LibraryImport("libc", EntryPoint = "syscall"), SuppressGCTransition]
-    private static unsafe partial long FutexWake(
-        long number,
-        int* address,
-        int operation,
-        int value,
-        TimeSpec* timeout
-    );
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Shared;
 
 namespace Loom.Raft.Transport;
 
@@ -29,7 +30,7 @@ internal static class PeerDial
                 try
                 {
                     adopt(socket);
-                    socket.Connect(endPoint);
+                    Connect(socket, endPoint, limit);
                     return (socket, address);
                 }
                 catch (SocketException e)
@@ -68,5 +69,37 @@ internal static class PeerDial
             // It was not connected any more, or never.
         }
         socket.Dispose();
+    }
+
+    private static void Connect(Socket socket, IPEndPoint endPoint, long limit)
+    {
+        if (NativeCalls.IsLinux)
+        {
+            socket.Connect(endPoint);
+            return;
+        }
+
+        // Other systems would wait up to 75 s for an address that does not answer.
+        socket.Blocking = false;
+        try
+        {
+            socket.Connect(endPoint);
+        }
+        catch (SocketException e) when (e.SocketErrorCode is SocketError.WouldBlock or SocketError.InProgress)
+        {
+            // Windows reports a refusal only in the list of errors.
+            List<Socket> connected = [socket],
+                failed = [socket];
+            Socket.Select(null, connected, failed, TimeSpan.FromTicks(limit / 100));
+            int error =
+                connected.Count + failed.Count == 0
+                    ? (int)SocketError.TimedOut
+                    : (int)socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.Error)!;
+            if (error != 0 || !socket.Connected)
+            {
+                throw new SocketException(error != 0 ? error : (int)SocketError.NotConnected);
+            }
+        }
+        socket.Blocking = true;
     }
 }

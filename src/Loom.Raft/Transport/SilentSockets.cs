@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Loom.Shared;
 
 namespace Loom.Raft.Transport;
 
@@ -9,9 +10,6 @@ namespace Loom.Raft.Transport;
 /// </summary>
 internal static class SilentSockets
 {
-    private const int TcpLevel = 6;
-    private const int TcpUserTimeout = 18;
-
     /// <summary>
     /// The first probe of an idle connection, and the pause between two, in seconds: the shortest that there are.
     /// </summary>
@@ -33,9 +31,10 @@ internal static class SilentSockets
             (int)Math.Clamp(silence / 1_000_000_000, 1, 100)
         );
         // Other systems have no such option, or count otherwise: there the pauses of TCP remain.
-        if (OperatingSystem.IsLinux())
+        if (NativeCalls.IsLinux)
         {
-            socket.SetRawSocketOption(TcpLevel, TcpUserTimeout, BitConverter.GetBytes((int)(silence / 1_000_000)));
+            (int level, int name) = NativeCalls.TcpUserTimeout;
+            socket.SetRawSocketOption(level, name, BitConverter.GetBytes((int)(silence / 1_000_000)));
         }
     }
 }

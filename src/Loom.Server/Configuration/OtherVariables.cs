@@ -31,6 +31,7 @@ internal static partial class OtherVariables
         "BENCH_DIR",
         "CALLS",
         "FIGURES",
+        "PORTABLE_CALLS",
         "RECORD",
         "REQUIRE_INTEROP",
         "REWRITE",

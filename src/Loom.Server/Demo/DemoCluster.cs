@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -241,10 +242,23 @@ internal sealed class DemoCluster : IAsyncDisposable
         foreach (string leftover in Directory.EnumerateDirectories(Path.GetTempPath(), DirectoryPrefix + "*"))
         {
             string process = Path.GetFileName(leftover)[DirectoryPrefix.Length..].Split('-')[0];
-            if (int.TryParse(process, CultureInfo.InvariantCulture, out int id) && !Directory.Exists($"/proc/{id}"))
+            if (int.TryParse(process, CultureInfo.InvariantCulture, out int id) && !IsRunning(id))
             {
                 RemoveLeftover(leftover);
             }
+        }
+    }
+
+    private static bool IsRunning(int process)
+    {
+        try
+        {
+            Process.GetProcessById(process).Dispose();
+            return true;
+        }
+        catch (ArgumentException)
+        {
+            return false;
         }
     }
 

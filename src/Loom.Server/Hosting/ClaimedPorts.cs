@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Shared;
 
 namespace Loom.Server.Hosting;
 
@@ -18,14 +19,14 @@ internal sealed class ClaimedPorts : IDisposable
     /// <exception cref="SocketException">AddressAlreadyInUse: another node is about to open it.</exception>
     public void Add(IPEndPoint endpoint)
     {
-        if (!OperatingSystem.IsLinux() || endpoint.Port == 0)
+        if (!NativeCalls.IsLinux || endpoint.Port == 0)
         {
             return;
         }
 
         Socket name = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         names.Add(name);
-        name.Bind(new UnixDomainSocketEndPoint($"\0loom client port {endpoint}"));
+        name.Bind(new UnixDomainSocketEndPoint(NativeCalls.AbstractSocketName($"loom client port {endpoint}")));
     }
 
     public void Dispose()

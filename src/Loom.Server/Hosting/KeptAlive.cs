@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Shared;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Loom.Server.Hosting;
@@ -16,11 +17,6 @@ internal static class KeptAlive
     private const int IntervalSeconds = 15;
     private const int Probes = 9;
 
-    // TCP_USER_TIMEOUT of Linux, for which .NET has no name: how long data may wait for an acknowledgement, or for room
-    // in the client's window.
-    private const int LevelTcp = 6;
-    private const int UserTimeout = 18;
-
     /// <summary>Accepted sockets take the options of the one that listens.</summary>
     /// <param name="endpoint">Where to listen.</param>
     /// <param name="patience">How long a client may take nothing of what is sent.</param>
@@ -31,9 +27,11 @@ internal static class KeptAlive
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, IdleSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, IntervalSeconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
-        if (OperatingSystem.IsLinux())
+        if (NativeCalls.IsLinux)
         {
-            socket.SetRawSocketOption(LevelTcp, UserTimeout, BitConverter.GetBytes((int)patience.TotalMilliseconds));
+            // How long data may wait for an acknowledgement, or for room in the client's window.
+            (int level, int name) = NativeCalls.TcpUserTimeout;
+            socket.SetRawSocketOption(level, name, BitConverter.GetBytes((int)patience.TotalMilliseconds));
         }
 
         return socket;

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using Loom.Shared;
 
 namespace Loom.Server.Hosting;
 
@@ -7,7 +7,7 @@ namespace Loom.Server.Hosting;
 /// may have made one that all can enter; files in it would then be readable as well. The process's mask covers every
 /// file, those of libraries too. A library must not change it, so only the program does.
 /// </summary>
-internal static partial class PrivateFiles
+internal static class PrivateFiles
 {
     private const uint GroupAndOthers = 0x3F;
 
@@ -15,11 +15,7 @@ internal static partial class PrivateFiles
     {
         if (!OperatingSystem.IsWindows())
         {
-            _ = SetMask(GroupAndOthers);
+            _ = NativeCalls.SetFileMask(GroupAndOthers);
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "umask")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial uint SetMask(uint mask);
 }

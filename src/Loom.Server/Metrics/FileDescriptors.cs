@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Shared;
 
 namespace Loom.Server.Metrics;
 
@@ -14,16 +15,16 @@ internal static class FileDescriptors
     public static long? Limit { get; } = ReadLimit();
 
     /// <summary>How many are open now. On Linux only.</summary>
-    public static int CountOpen() => Directory.EnumerateFileSystemEntries("/proc/self/fd").Count();
+    public static int CountOpen() => Directory.EnumerateFileSystemEntries(NativeCalls.OfThisProcess("fd")).Count();
 
     private static long? ReadLimit()
     {
-        if (!OperatingSystem.IsLinux())
+        if (!NativeCalls.IsLinux)
         {
             return null;
         }
 
-        string? line = File.ReadLines("/proc/self/limits")
+        string? line = File.ReadLines(NativeCalls.OfThisProcess("limits"))
             .FirstOrDefault(one => one.StartsWith("Max open files", StringComparison.Ordinal));
         string[] words = line?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
         return

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Loom.Server.Counting;
+using Loom.Shared;
 
 namespace Loom.Server.Metrics;
 
@@ -28,7 +29,7 @@ internal static class ProcessMetrics
             "Time for which garbage collections paused the process.",
             GC.GetTotalPauseDuration().TotalSeconds
         );
-        if (OperatingSystem.IsLinux())
+        if (NativeCalls.IsLinux)
         {
             text.Gauge("process_open_fds", "Number of open file descriptors.", FileDescriptors.CountOpen());
             text.Gauge("process_max_fds", "Maximum number of open file descriptors.", FileDescriptors.Limit ?? 0);

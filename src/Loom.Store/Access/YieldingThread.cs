@@ -1,5 +1,5 @@
 using System.Runtime.ExceptionServices;
-using System.Runtime.InteropServices;
+using Loom.Shared;
 
 namespace Loom.Store.Access;
 
@@ -8,7 +8,7 @@ namespace Loom.Store.Access;
 /// priorities of threads, but .NET sets none there. A thread may lower its own without any privilege, also in a
 /// container, and never raise it again: so each piece of work has a thread of its own, which ends with it.
 /// </summary>
-internal static partial class YieldingThread
+internal static class YieldingThread
 {
     /// <summary>
     /// About a tenth of what an ordinary thread gets where both want the same core. All of it where the core is free.
@@ -29,9 +29,9 @@ internal static partial class YieldingThread
             try
             {
                 // Refused, it is an ordinary thread.
-                if (OperatingSystem.IsLinux())
+                if (NativeCalls.IsLinux)
                 {
-                    _ = Nice(Yield);
+                    _ = NativeCalls.Nice(Yield);
                 }
 
                 result = work();
@@ -52,9 +52,4 @@ internal static partial class YieldingThread
         fault?.Throw();
         return result;
     }
-
-    // On Linux: of the calling thread alone. Elsewhere: of the whole process.
-    [LibraryImport("libc", EntryPoint = "nice")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int Nice(int increment);
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Loom.Shared;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Duties;
@@ -9,14 +10,14 @@ namespace Loom.Store.Duties;
 /// content root with all folders below it, and then each write to the log wakes one of its threads. The library cannot
 /// end that watch, because it is the application's.
 /// </summary>
-internal static partial class WatchedDirectory
+internal static class WatchedDirectory
 {
     private const int CurrentDirectory = -100;
     private const int Inode = 0x100;
 
     public static void Warn(string directory, ILogger log)
     {
-        if (OperatingSystem.IsLinux() && IsWatched(directory))
+        if (NativeCalls.IsLinux && IsWatched(directory))
         {
             log.LogWarning(
                 "This process watches its data directory {Directory} for changes, so each write wakes one of its threads. The cause is usually the reload of appsettings.json. "
@@ -29,9 +30,10 @@ internal static partial class WatchedDirectory
     /// <summary>
     /// The kernel lists what is watched by device and inode. On btrfs the devices differ, and the answer is false.
     /// </summary>
-    internal static bool IsWatched(string directory)
+    internal static unsafe bool IsWatched(string directory)
     {
-        if (Describe(CurrentDirectory, directory, 0, Inode, out Description found) != 0)
+        Description found;
+        if (NativeCalls.StatX(CurrentDirectory, directory, 0, Inode, &found) != 0)
         {
             return false;
         }
@@ -40,13 +42,13 @@ internal static partial class WatchedDirectory
             CultureInfo.InvariantCulture,
             $" ino:{found.Inode:x} sdev:{(found.DeviceMajor << 20) | found.DeviceMinor:x} "
         );
-        foreach (FileInfo descriptor in new DirectoryInfo("/proc/self/fd").EnumerateFiles())
+        foreach (FileInfo descriptor in new DirectoryInfo(NativeCalls.OfThisProcess("fd")).EnumerateFiles())
         {
             try
             {
                 if (
                     descriptor.LinkTarget == "anon_inode:inotify"
-                    && File.ReadLines("/proc/self/fdinfo/" + descriptor.Name)
+                    && File.ReadLines(NativeCalls.OfThisProcess("fdinfo/" + descriptor.Name))
                         .Any(line => line.Contains(watch, StringComparison.Ordinal))
                 )
                 {
@@ -75,8 +77,4 @@ internal static partial class WatchedDirectory
         [FieldOffset(140)]
         public uint DeviceMinor;
     }
-
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int Describe(int directory, string path, int flags, uint mask, out Description description);
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Shared;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Records;
@@ -7,12 +8,12 @@ namespace Loom.Store.Records;
 /// Reads that the kernel can answer from its page cache, without waiting for a disk: then the caller reads by itself,
 /// which costs a tenth of asking another thread to.
 /// </summary>
-internal static partial class CachedRead
+internal static class CachedRead
 {
     private const int NoWait = 8;
 
     // Not a kernel or a file system that knows: then every read goes to the threads, as it would without this.
-    private static bool unsupported = !OperatingSystem.IsLinux();
+    private static bool unsupported = !NativeCalls.IsLinux;
 
     /// <summary>
     /// False: not all of it is in memory, or that is unknown. The content of the target is undefined then.
@@ -25,7 +26,7 @@ internal static partial class CachedRead
         }
 
         Vector vector = new() { Base = target, Length = (nuint)length };
-        nint got = ReadVector(file, &vector, 1, at, NoWait);
+        nint got = NativeCalls.ReadVector(file, &vector, 1, at, NoWait);
         if (got >= 0)
         {
             return got == length;
@@ -43,14 +44,4 @@ internal static partial class CachedRead
         public IntPtr Base;
         public nuint Length;
     }
-
-    [LibraryImport("libc", EntryPoint = "preadv2", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static unsafe partial nint ReadVector(
-        SafeFileHandle file,
-        Vector* vectors,
-        int count,
-        long offset,
-        int flags
-    );
 }

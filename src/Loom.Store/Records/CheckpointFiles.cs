@@ -56,7 +56,7 @@ internal sealed class CheckpointFiles(string directory)
     {
         Step("read");
         byte[] bytes;
-        using (SafeFileHandle file = File.OpenHandle(path))
+        using (SafeFileHandle file = File.OpenHandle(path, share: FileShare.Read | FileShare.Delete))
         {
             long length = RandomAccess.GetLength(file);
             bytes =

@@ -9,10 +9,6 @@ namespace Loom.Store.Records;
 /// </summary>
 internal static class OpenProblem
 {
-    // EIO, ENODATA, EBADMSG, EILSEQ, EUCLEAN, EREMOTEIO: the disk or the file system says that the bytes are gone or
-    // wrong.
-    private static readonly int[] Damage = [5, 61, 74, 84, 117, 121];
-
     /// <summary>
     /// The obstacle behind a failure, or null: it is damage, or no matter of the system. A file that is not there is
     /// damage.
@@ -21,11 +17,9 @@ internal static class OpenProblem
     {
         for (Exception? e = failure; e is not null; e = e.InnerException)
         {
-            // What .NET throws for an error of the system that it has no class for carries its number; its own classes
-            // have negative ones.
             if (
                 e is UnauthorizedAccessException or OutOfMemoryException or NoSpaceException
-                || (e is IOException { HResult: > 0 } && !Damage.Contains(e.HResult))
+                || (e is IOException && FileErrors.OfThisSystem.IsObstacle(e.HResult))
             )
             {
                 return e;

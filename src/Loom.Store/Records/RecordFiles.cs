@@ -37,7 +37,7 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordFaults fa
                 .EnumerateFiles(Path.GetDirectoryName(path)!, Path.GetFileName(path) + ".*")
                 .Select(file =>
                     int.TryParse(
-                        file.AsSpan(path.Length + 1),
+                        file.AsSpan(file.LastIndexOf('.') + 1),
                         NumberStyles.None,
                         CultureInfo.InvariantCulture,
                         out int segment

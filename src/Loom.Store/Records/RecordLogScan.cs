@@ -170,7 +170,7 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
         string file = $"{path}.{address / segmentBytes}";
         try
         {
-            using SafeFileHandle handle = File.OpenHandle(file);
+            using SafeFileHandle handle = File.OpenHandle(file, share: FileShare.ReadWrite | FileShare.Delete);
             for (int got = 0; got < target.Length; )
             {
                 int read = RandomAccess.Read(handle, target[got..], (address % segmentBytes) + got);

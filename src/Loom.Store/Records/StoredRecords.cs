@@ -153,7 +153,7 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         }
 
         ref SafeFileHandle? file = ref CollectionsMarshal.GetValueRefOrAddDefault(files, segment, out _);
-        return file ??= File.OpenHandle($"{path}.{segment}");
+        return file ??= File.OpenHandle($"{path}.{segment}", share: FileShare.ReadWrite | FileShare.Delete);
     }
 
     private void CloseFiles()

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace Loom.Shared;
@@ -9,7 +10,7 @@ namespace Loom.Shared;
 /// Stopwatch and Environment.TickCount64 read CLOCK_MONOTONIC, which stands still in a suspended virtual machine: a
 /// leader woken there would believe that its last confirmed round was a moment ago.
 /// </summary>
-internal static partial class MonotonicClock
+internal static class MonotonicClock
 {
     private const int ClockBootTime = 7;
 
@@ -18,7 +19,11 @@ internal static partial class MonotonicClock
     {
         get
         {
-            if (ClockGetTime(ClockBootTime, out TimeSpec now) != 0)
+            if (!NativeCalls.IsLinux)
+            {
+                return NativeCalls.IsMacOS ? NativeCalls.ContinuousTime() : OfStopwatch();
+            }
+            if (NativeCalls.ClockGetTime(ClockBootTime, out NativeCalls.TimeSpec now) != 0)
             {
                 throw new Win32Exception(Marshal.GetLastPInvokeError(), "clock_gettime(CLOCK_BOOTTIME) failed");
             }
@@ -26,14 +31,10 @@ internal static partial class MonotonicClock
         }
     }
 
-    [StructLayout(LayoutKind.Sequential)]
-    private struct TimeSpec
+    /// <summary>On Windows the performance counter, which goes on while the machine sleeps.</summary>
+    private static long OfStopwatch()
     {
-        public long Seconds;
-        public long Nanoseconds;
+        (long seconds, long rest) = Math.DivRem(Stopwatch.GetTimestamp(), Stopwatch.Frequency);
+        return seconds * 1_000_000_000 + rest * 1_000_000_000 / Stopwatch.Frequency;
     }
-
-    [LibraryImport("libc", EntryPoint = "clock_gettime", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int ClockGetTime(int clock, out TimeSpec now);
 }

@@ -4,32 +4,24 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Shared;
 
 /// <summary>
-/// The few calls of libc that .NET does not offer, or offers without their errors; and how files for data are made.
+/// The file operations that .NET does not offer, or offers without their errors; and how files for data are made.
+/// Each has a portable way for the systems on which Loom is only developed.
 /// </summary>
-internal static partial class Posix
+internal static class Posix
 {
     private const int Interrupted = 4;
-    private const int WouldBlock = 11;
-    private const int NoSpace = 28;
     private const int NoSuchCall = 38;
     private const int NotSupported = 95;
-    private const int QuotaReached = 122;
     private const int KeepSize = 1;
     private const int ZeroRange = 0x10;
     private const int ReadOnly = 0;
-    private const int ReadWrite = 2;
-    private const int Create = 0x40;
-    private const int DirectoryOnly = 0x10000;
-    private const int CloseOnExec = 0x80000;
-    private const int LockExclusiveNonBlocking = 2 | 4;
-    private const int LockNone = 8;
     private const int DontNeed = 4;
 
     /// <summary>
     /// Whether an error of the file system says that there is no space. The HResult of what .NET throws is the number
     /// of the error.
     /// </summary>
-    public static bool IsOutOfSpace(int errno) => errno is NoSpace or QuotaReached;
+    public static bool IsOutOfSpace(int error) => FileErrors.OfThisSystem.NoSpace.Contains(error);
 
     /// <summary>Whether a failure, or one of its causes, says that there is no space.</summary>
     public static bool IsOutOfSpace(Exception failure) =>
@@ -81,7 +73,11 @@ internal static partial class Posix
 
     private static bool TryAllocate(string path, SafeFileHandle handle, int mode, long offset, long length)
     {
-        while (FAllocate(handle, mode, offset, length) != 0)
+        if (!NativeCalls.IsLinux)
+        {
+            return false;
+        }
+        while (NativeCalls.FAllocate(handle, mode, offset, length) != 0)
         {
             int errno = Marshal.GetLastPInvokeError();
             if (errno is NotSupported or NoSuchCall)
@@ -108,15 +104,28 @@ internal static partial class Posix
     /// </summary>
     public static void FlushData(string path, SafeFileHandle handle)
     {
-        // EINTR alone is tried again: it says that the call did not happen. Any other error may already have dropped
-        // the dirty pages (L1).
-        while (FDataSync(handle) != 0)
+        if (NativeCalls.IsLinux || NativeCalls.IsMacOS)
         {
-            int errno = Marshal.GetLastPInvokeError();
-            if (errno != Interrupted)
-            {
-                throw Failure("flush", path, errno);
-            }
+            Flush("flush", path, handle, isDirectory: false);
+        }
+        else
+        {
+            // FlushFileBuffers. On Windows .NET reports its errors.
+            RandomAccess.FlushToDisk(handle);
+        }
+    }
+
+    /// <summary>
+    /// Makes the names in a directory durable. Windows has no documented call for it: NTFS writes them to its journal,
+    /// in order.
+    /// </summary>
+    public static void FlushDirectory(string path)
+    {
+        if (NativeCalls.IsLinux || NativeCalls.IsMacOS)
+        {
+            // Without O_DIRECTORY, whose number differs between processors: "/." refuses a file as well.
+            using SafeFileHandle directory = Open("open directory", path + "/.", ReadOnly, 0);
+            Flush("flush directory", path, directory, isDirectory: true);
         }
     }
 
@@ -124,66 +133,29 @@ internal static partial class Posix
     /// Asks the kernel to forget what it keeps of a flushed file in memory, so that reading it back reads the disk. It
     /// may do it in part, or not at all.
     /// </summary>
-    public static void ForgetCached(SafeFileHandle handle) => _ = FileAdvise(handle, 0, 0, DontNeed);
-
-    public static void FlushDirectory(string path)
+    public static void ForgetCached(SafeFileHandle handle)
     {
-        using SafeFileHandle directory = OpenFile("open directory", path, ReadOnly | DirectoryOnly | CloseOnExec, 0);
-        while (FSync(directory) != 0)
+        if (NativeCalls.IsLinux)
         {
-            int errno = Marshal.GetLastPInvokeError();
-            if (errno != Interrupted)
-            {
-                throw Failure("flush directory", path, errno);
-            }
+            _ = NativeCalls.FAdvise(handle, 0, 0, DontNeed);
         }
     }
 
-    /// <summary>Opens (or makes) a lock file and takes its lock; null when another process holds it.</summary>
-    public static SafeFileHandle? TryLock(string path) =>
-        TryLock(
-            path,
-            OpenFile(
-                "open lock file",
-                path,
-                ReadWrite | Create | CloseOnExec,
-                0x1A4 /* 0644 */
-            )
-        );
-
-    /// <summary>
-    /// Takes the lock of a lock file that is there, without writing; null when another process holds it.
-    /// </summary>
-    public static SafeFileHandle? TryLockExisting(string path) =>
-        TryLock(path, OpenFile("open lock file", path, ReadOnly | CloseOnExec, 0));
-
-    /// <summary>
-    /// Gives a lock back and closes its file. Closing alone would leave the lock with a process that is being started
-    /// at this moment: until it runs its program it has a copy of every descriptor.
-    /// </summary>
-    public static void Unlock(SafeFileHandle file)
+    /// <summary>Bytes that this user may still write in a directory; long.MaxValue where the system does not tell.</summary>
+    public static long FreeBytes(string directory)
     {
-        if (!file.IsClosed)
-        {
-            _ = FLock(file, LockNone);
-        }
-        file.Dispose();
+        // Windows answers for a drive letter, so not for a relative path or a network share.
+        string full = Path.GetFullPath(directory);
+        return OperatingSystem.IsWindows() && full.StartsWith(@"\\", StringComparison.Ordinal)
+            ? long.MaxValue
+            : new DriveInfo(full).AvailableFreeSpace;
     }
 
-    private static SafeFileHandle? TryLock(string path, SafeFileHandle file)
+    /// <summary>open(2), on Linux and macOS. No child process inherits the file.</summary>
+    public static SafeFileHandle Open(string act, string path, int flags, int mode)
     {
-        if (FLock(file, LockExclusiveNonBlocking) == 0)
-        {
-            return file;
-        }
-        int errno = Marshal.GetLastPInvokeError();
-        file.Dispose();
-        return errno == WouldBlock ? null : throw Failure("lock", path, errno);
-    }
-
-    private static SafeFileHandle OpenFile(string act, string path, int flags, int mode)
-    {
-        SafeFileHandle file = OpenPath(path, flags, mode);
+        int closeOnExec = NativeCalls.IsMacOS ? 0x100_0000 : 0x8_0000;
+        SafeFileHandle file = NativeCalls.Open(path, flags | closeOnExec, mode);
         if (!file.IsInvalid)
         {
             return file;
@@ -193,31 +165,32 @@ internal static partial class Posix
         throw Failure(act, path, errno);
     }
 
-    private static IOException Failure(string act, string path, int errno) =>
+    public static IOException Failure(string act, string path, int errno) =>
         new($"Cannot {act} {path}: {Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})", errno);
 
-    [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int FDataSync(SafeFileHandle file);
+    private static void Flush(string act, string path, SafeFileHandle file, bool isDirectory)
+    {
+        // EINTR alone is tried again: it says that the call did not happen. Any other error may already have dropped
+        // the dirty pages (L1).
+        while (FlushOnce(file, isDirectory) != 0)
+        {
+            int errno = Marshal.GetLastPInvokeError();
+            if (errno != Interrupted)
+            {
+                throw Failure(act, path, errno);
+            }
+        }
+    }
 
-    [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int FAllocate(SafeFileHandle file, int mode, long offset, long length);
+    private static int FlushOnce(SafeFileHandle file, bool isDirectory)
+    {
+        if (!NativeCalls.IsMacOS)
+        {
+            return isDirectory ? NativeCalls.FSync(file) : NativeCalls.FDataSync(file);
+        }
 
-    [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int FSync(SafeFileHandle file);
-
-    [LibraryImport("libc", EntryPoint = "posix_fadvise")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int FileAdvise(SafeFileHandle file, long offset, long length, int advice);
-
-    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int FLock(SafeFileHandle file, int operation);
-
-    // open(2) is variadic; on x86-64 and arm64 Linux a third integer argument is passed like a fixed one.
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial SafeFileHandle OpenPath(string path, int flags, int mode);
+        // EINVAL, ENOTTY, ENOTSUP: this file system does not know the call, as a network share may not.
+        int result = NativeCalls.FullFSync(file);
+        return result != 0 && Marshal.GetLastPInvokeError() is 22 or 25 or 45 ? NativeCalls.FSync(file) : result;
+    }
 }

@@ -42,6 +42,10 @@ internal sealed class TlsFiles
     /// <exception cref="TlsFileException">One cannot be used.</exception>
     public TlsFiles(TlsOptions options, Func<long> now, ILogger log)
     {
+        if (OperatingSystem.IsWindows() && options.CipherSuites.Count > 0)
+        {
+            throw new TlsFileException("Windows lets no program choose its cipher suites", "name no cipher suites");
+        }
         Options = options;
         this.now = now;
         this.log = log;

@@ -57,7 +57,11 @@ internal sealed class TlsMaterial
         try
         {
             return new TlsMaterial(
-                SslStreamCertificateContext.Create(leaf, chain, offline: true),
+                SslStreamCertificateContext.Create(
+                    NativeCalls.IsLinux ? leaf : WithStoredKey(leaf),
+                    chain,
+                    offline: true
+                ),
                 authorities is null ? null : Roots(names.TrustedCaFile!, authorities)
             );
         }
@@ -67,6 +71,15 @@ internal sealed class TlsMaterial
                 $"the certificate in {names.CertificateFile} cannot be used: {e.Message}",
                 "make it anew"
             );
+        }
+    }
+
+    /// <summary>The TLS of Windows cannot use a key that was read from PEM: it must be imported into the system.</summary>
+    private static X509Certificate2 WithStoredKey(X509Certificate2 leaf)
+    {
+        using (leaf)
+        {
+            return X509CertificateLoader.LoadPkcs12(leaf.Export(X509ContentType.Pkcs12), password: null);
         }
     }
 

@@ -73,22 +73,19 @@ internal sealed class LoomCluster : IDisposable
     /// <param name="root">Where their directories are.</param>
     /// <param name="program">The build that they run; null: today's.</param>
     /// <param name="options">Options of every member.</param>
-    public static Task<LoomCluster> StartThreeAsync(string root, string? program = null, params string[] options)
+    public static Task<LoomCluster> StartThreeAsync(string root, string? program = null, params string[] options) =>
+        StartThreeAsync(root, node => (node.Program, node.Options) = (program ?? NodeProgram.Today, options));
+
+    /// <summary>The same three; the caller prepares each before its first start.</summary>
+    public static Task<LoomCluster> StartThreeAsync(string root, Action<LoomProcess> prepare)
     {
         int[] ports = FreePorts.Take(6);
-        return StartAsync(
-            root,
-            leavesRoot: true,
-            [
-                .. Enumerable
-                    .Range(0, 3)
-                    .Select(i => new LoomProcess(Datacenters[i], Datacenters[i], false, ports[i], ports[3 + i], root)
-                    {
-                        Program = program ?? NodeProgram.Today,
-                        Options = options,
-                    }),
-            ]
-        );
+        LoomProcess[] nodes =
+        [
+            .. Datacenters.Select((name, i) => new LoomProcess(name, name, false, ports[i], ports[3 + i], root)),
+        ];
+        Array.ForEach(nodes, prepare);
+        return StartAsync(root, leavesRoot: true, nodes);
     }
 
     /// <summary>One member, alone.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Loom.TestSupport;
 
@@ -45,11 +46,14 @@ internal sealed class LoomProcess(
 
     public int? ExitCode => process.ExitCode;
 
+    /// <summary>Variables of its next start, beside those of the tests.</summary>
+    public IReadOnlyDictionary<string, string> Environment { get; set; } = new Dictionary<string, string>();
+
     public void Start(string initialCluster)
     {
         Life++;
         string[] command = NodeProgram.Command(Program);
-        process.Start(
+        ProcessStartInfo info = new(
             command[0],
             [
                 .. command[1..],
@@ -76,6 +80,12 @@ internal sealed class LoomProcess(
                 .. Options,
             ]
         );
+        foreach ((string variable, string value) in Environment)
+        {
+            info.Environment[variable] = value;
+        }
+
+        process.Start(info);
     }
 
     /// <summary>kill -9.</summary>

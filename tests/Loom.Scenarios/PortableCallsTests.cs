@@ -1,0 +1,152 @@
+using System.Diagnostics;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.Scenarios.Processes;
+using Loom.Server.Etcd.Protos;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios;
+
+/// <summary>
+/// Real processes in which every call that only Linux has would throw: they go the ways that they go on Windows
+/// (docs/windows-and-macos.md).
+/// </summary>
+[NonParallelizable]
+public sealed class PortableCallsTests
+{
+    private const string Warning = "for development only. Run production on Linux";
+    private static readonly Dictionary<string, string> Portable = new() { ["LOOM_PORTABLE_CALLS"] = "1" };
+
+    private string root = "";
+    private int written;
+
+    [SetUp]
+    public void CreateRoot()
+    {
+        root = Directory.CreateTempSubdirectory("loom-portable-").FullName;
+        written = 0;
+    }
+
+    [TearDown]
+    public void DeleteRoot() => Directory.Delete(root, recursive: true);
+
+    [Test]
+    public async Task Three_members_keep_every_write_through_kills_and_restarts([Values] bool withTls)
+    {
+        using LoomCluster cluster = await StartAsync(withTls);
+        await WriteAsync(cluster, cluster.Nodes[0]);
+
+        LoomProcess leader = await cluster.LeaderAsync();
+        leader.Kill();
+        await WriteAsync(cluster, cluster.Nodes.First(node => node != leader));
+        cluster.Start(leader);
+        await WriteAsync(cluster, leader);
+
+        // One ends in order, with a checkpoint. The others are killed.
+        Assert.That(await leader.TerminateAsync(), Is.Zero, cluster.Outputs());
+        foreach (LoomProcess node in cluster.Nodes)
+        {
+            node.Kill();
+        }
+        foreach (LoomProcess node in cluster.Nodes)
+        {
+            cluster.Start(node);
+        }
+
+        await WriteAsync(cluster, leader);
+        await JudgeAsync(cluster);
+    }
+
+    [Test]
+    public async Task A_directory_is_locked_and_a_damaged_one_is_put_aside()
+    {
+        using LoomCluster cluster = await StartAsync(withTls: false);
+        await WriteAsync(cluster, cluster.Nodes[0]);
+        LoomProcess victim = cluster.Nodes[2];
+        int[] ports = FreePorts.Take(2);
+        using (LoomProcess second = new(victim.Name, victim.Datacenter, false, ports[0], ports[1], root))
+        {
+            (second.Environment, second.PeerUrl) = (Portable, victim.PeerUrl);
+            cluster.Start(second);
+            await UntilAsync(cluster, () => Task.FromResult(second.Output().Contains("already in use")));
+            Assert.That(second.Output().Split(Warning), Has.Length.EqualTo(2), "one line at the start");
+        }
+
+        victim.Kill();
+        File.Delete(Path.Combine(victim.DataDirectory, "raft", "synced"));
+        cluster.Start(victim);
+        await WriteAsync(cluster, victim);
+        Assert.That(Directory.Exists(victim.DataDirectory + ".damaged-1"), cluster.Outputs());
+        await JudgeAsync(cluster);
+
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        string metrics = await http.GetStringAsync(new Uri(victim.Endpoint + "/metrics"));
+        Assert.That(metrics, Does.Contain("process_threads").And.Not.Contain("process_open_fds"), "/proc is not read");
+    }
+
+    private Task<LoomCluster> StartAsync(bool withTls)
+    {
+        TestRun.RequireTime();
+        return LoomCluster.StartThreeAsync(root, node =>
+        {
+            node.Environment = Portable;
+            if (withTls)
+            {
+                node.PeerUrl = node.PeerUrl.Replace("http:", "https:", StringComparison.Ordinal);
+                node.Options = ["--peer-auto-tls"];
+            }
+        });
+    }
+
+    /// <summary>Each put has a key of its own, so it may be repeated.</summary>
+    private async Task WriteAsync(LoomCluster cluster, LoomProcess through)
+    {
+        for (int end = written + 40; written < end; written++)
+        {
+            PutRequest put = new() { Key = ByteString.CopyFromUtf8($"k{written:d4}"), Value = ValueOf(written) };
+            await UntilAsync(cluster, async () =>
+                await cluster.Kv(through).PutAsync(put, deadline: DateTime.UtcNow.AddSeconds(10)) is not null
+            );
+        }
+    }
+
+    private async Task JudgeAsync(LoomCluster cluster)
+    {
+        RangeRequest all = new() { Key = ByteString.CopyFromUtf8("k"), RangeEnd = ByteString.CopyFromUtf8("l") };
+        foreach (LoomProcess node in cluster.Nodes)
+        {
+            RangeResponse? found = null;
+            await UntilAsync(cluster, async () =>
+                (found = await cluster.Kv(node).RangeAsync(all, deadline: DateTime.UtcNow.AddSeconds(30))) is not null
+            );
+            Assert.That(
+                found!.Kvs.Select(pair => pair.Value).SequenceEqual(Enumerable.Range(0, written).Select(ValueOf)),
+                $"{node.Name} holds {found.Count} of {written}"
+            );
+            Assert.That(node.Output(), Does.Not.Contain("which this system does not offer"));
+        }
+    }
+
+    private static ByteString ValueOf(int number) => ByteString.CopyFrom([.. Enumerable.Repeat((byte)number, 30_000)]);
+
+    private static async Task UntilAsync(LoomCluster cluster, Func<Task<bool>> holds)
+    {
+        for (Stopwatch watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromMinutes(3); await Task.Delay(50))
+        {
+            try
+            {
+                if (await holds())
+                {
+                    return;
+                }
+            }
+            catch (RpcException)
+            {
+                // The member starts, or the cluster elects.
+            }
+        }
+
+        Assert.Fail(cluster.Outputs());
+    }
+}
