@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Host;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
@@ -99,6 +100,7 @@ public sealed class RaftNode : IRaftNode
         if (!NativeCalls.IsLinux)
         {
             log.LogWarning(
+                RaftEvents.NotOnLinux,
                 "Loom runs here with portable system calls, for development only. Run production on Linux: only there is durability tested"
             );
         }

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -45,7 +46,7 @@ internal sealed class Campaign
         for (int tries = 1; ; tries++)
         {
             RenewedLease lease = await RenewedLease
-                .GrantAsync(store, options.TimeToLive, options.TimeProvider, cancellationToken)
+                .GrantAsync(store, options.TimeToLive, options.TimeProvider ?? store.Time, cancellationToken)
                 .ConfigureAwait(false);
             LockHandle? hold = null;
             try
@@ -57,6 +58,7 @@ internal sealed class Campaign
                 when (exception.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound && tries < MaxClaims)
             {
                 log.LogWarning(
+                    StoreEvents.ClaimLost,
                     "The claim to {Name} was lost while it waited ({Why}), and begins again at the end of the line.",
                     Name,
                     lease.Reason ?? exception.Message

@@ -1,0 +1,78 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>The log lines of workers.</summary>
+internal static class JobLog
+{
+    public static void AttemptFailed(this ILogger log, Exception? fault, int attempt, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.JobFailed,
+            fault,
+            "Attempt {Attempt} of the job {Job} in {Queue} failed.",
+            attempt,
+            job,
+            queue
+        );
+
+    public static void JobIsDead(this ILogger log, string job, string queue, int attempts, string? error) =>
+        log.LogError(
+            JobEvents.JobIsDead,
+            "The job {Job} in {Queue} is put aside after {Attempts} attempts. Mend the cause, then retry it. Last error: {Error}",
+            job,
+            queue,
+            attempts,
+            error
+        );
+
+    public static void ClaimLost(this ILogger log, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.JobLost,
+            "This worker lost the job {Job} in {Queue}: the job was cancelled, or the worker's lease ended.",
+            job,
+            queue
+        );
+
+    public static void EndNotSaved(this ILogger log, string job, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.JobEndNotSaved,
+            "The end of the job {Job} in {Queue} was not confirmed. It may run again: {Message}",
+            job,
+            queue,
+            message
+        );
+
+    public static void ClaimRefused(this ILogger log, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.JobsNotClaimed,
+            "This worker cannot claim jobs of {Queue}, and keeps trying: {Message}",
+            queue,
+            message
+        );
+
+    public static void ScheduleRefused(this ILogger log, string schedule, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.ScheduleRefused,
+            "This worker cannot run the schedule {Schedule} in {Queue}, and keeps trying: {Message}",
+            schedule,
+            queue,
+            message
+        );
+
+    public static void FailedAfterEnd(this ILogger log, Exception fault, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.HandlerThrewLate,
+            fault,
+            "The handler threw after it had ended the job {Job} in {Queue}. The job stays as it is.",
+            job,
+            queue
+        );
+
+    public static void WorkerEnded(this ILogger log, Exception fault, string queue) =>
+        log.LogError(
+            JobEvents.WorkerEnded,
+            fault,
+            "The worker of {Queue} has ended, and starts again after a pause.",
+            queue
+        );
+}
