@@ -30,12 +30,13 @@ internal sealed class CallBodies(RequestRoom room, EtcdLimits limits)
             .ToFrozenDictionary(
                 method => method,
                 method => MessageShape.Of(methods[method].InputType),
-                StringComparer.Ordinal
+                StringComparer.OrdinalIgnoreCase
             );
     }
 
+    /// <summary>Reads the path as routing does, so that each request that reaches a method is measured.</summary>
     public Task RunAsync(HttpContext context, RequestDelegate next) =>
-        RunAsync(context, context.Request.Path.Value ?? "", next);
+        RunAsync(context, context.Request.Path.Value?.TrimEnd('/') ?? "", next);
 
     /// <param name="context">The request.</param>
     /// <param name="method">The path of a gRPC method, as its service names it. Other requests pass as they are.</param>

@@ -42,6 +42,18 @@ internal sealed class CallBodiesTests
         Assert.That(room.Taken, Is.Zero);
     }
 
+    [Test]
+    public async Task A_request_is_measured_under_each_spelling_that_routing_accepts(
+        [Values(Path, "/etcdserverpb.kv/put", Path + "/")] string path
+    )
+    {
+        HttpContext call = Call(sent: 0, announced: 0);
+        call.Request.Path = path;
+        PipeReader? reader = null;
+        await Bodies().RunAsync(call, context => Task.FromResult(reader = context.Request.BodyReader));
+        Assert.That(reader, Is.TypeOf<MeasuredRequests>());
+    }
+
     private CallBodies Bodies()
     {
         Method<PutRequest, PutResponse> put = new(
