@@ -86,7 +86,7 @@ internal sealed class Claimer(WorkerParts worker)
                     .ConfigureAwait(false)
             ).Answer;
         }
-        catch (LoomException fault)
+        catch (Exception fault) when (fault is LoomException or ObjectDisposedException)
         {
             throw Persistence.Unknown(fault);
         }

@@ -184,7 +184,7 @@ internal sealed class HeldJob : IAsyncDisposable
                 : null;
             revision = ended?.ModRevision ?? 0;
         }
-        catch (LoomException fault)
+        catch (Exception fault) when (fault is LoomException or ObjectDisposedException)
         {
             throw Persistence.Unknown(fault);
         }

@@ -36,14 +36,15 @@ internal static class Persistence
                 inDoubt |= fault.Outcome == WriteOutcome.Unknown;
                 await Task.Delay(Pause, token).ConfigureAwait(false);
             }
-            catch (LoomException fault) when (inDoubt && fault.Outcome != WriteOutcome.Unknown)
+            catch (Exception fault)
+                when (inDoubt && fault is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied })
             {
                 throw Unknown(fault);
             }
         }
     }
 
-    public static OutcomeUnknownException Unknown(LoomException? cause) =>
+    public static OutcomeUnknownException Unknown(Exception? cause) =>
         new(
             LoomErrorCode.DeadlineExceeded,
             "LOOM1009: A write of a job got no answer, and a second try could not tell what became of it. Outcome of this write: unknown. Read the job to learn its state.",

@@ -33,6 +33,13 @@ internal static class FenceFaults
             )
         );
 
+    public static OutcomeUnknownException BranchUnread(FencingToken token, Exception cause) =>
+        new(
+            LoomErrorCode.DeadlineExceeded,
+            $"LOOM1009: The answer of this transaction was lost, and the claim {token} could not be read. Its failure branch may have run. Outcome of this write: unknown. Read the keys to learn what happened.",
+            cause
+        );
+
     public static LoomException ClaimLost(ReadOnlyMemory<byte> key) =>
         new(
             LoomErrorCode.ClaimLost,

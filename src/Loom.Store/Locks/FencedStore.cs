@@ -142,9 +142,20 @@ public sealed class FencedStore
         CancellationToken cancellationToken
     )
     {
-        KeyValue? claim = await store
-            .GetAsync(fence.Token.Key, ReadConsistency.Linearizable, cancellationToken)
-            .ConfigureAwait(false);
+        KeyValue? claim;
+        try
+        {
+            claim = await store
+                .GetAsync(fence.Token.Key, ReadConsistency.Linearizable, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (Exception fault)
+            when (fault is LoomException or ObjectDisposedException && Fence.Writes(transaction.Failure))
+        {
+            // The fault of a read says "not applied", and the failure branch may have written.
+            throw FenceFaults.BranchUnread(fence.Token, fault);
+        }
+
         if (claim?.CreateRevision == fence.Token.Revision.Number)
         {
             return result;

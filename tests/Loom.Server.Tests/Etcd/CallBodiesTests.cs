@@ -50,7 +50,12 @@ internal sealed class CallBodiesTests
         HttpContext call = Call(sent: 0, announced: 0);
         call.Request.Path = path;
         PipeReader? reader = null;
-        await Bodies().RunAsync(call, context => Task.FromResult(reader = context.Request.BodyReader));
+        await Bodies()
+            .RunAsync(call, context =>
+            {
+                reader = context.Request.BodyReader;
+                return Task.CompletedTask;
+            });
         Assert.That(reader, Is.TypeOf<MeasuredRequests>());
     }
 

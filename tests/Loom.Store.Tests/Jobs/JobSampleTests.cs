@@ -60,6 +60,28 @@ internal sealed class JobSampleTests
     }
 
     [Test]
+    public async Task The_sample_of_the_readme_takes_an_apple_and_enqueues_its_mail()
+    {
+        await using LoomTestStore test = new();
+        LoomStore store = test.Store;
+
+        // sample: readme
+        await store.PutAsync("stock/apple", new Item("apple", Count: 10));
+        LoomJobs mail = new(store, "mail");
+
+        await store.CommitAsync(t =>
+        {
+            t.Update<Item>("stock/apple", old => old! with { Count = old.Count - 1 });
+            mail.Enqueue(t, "ann@example.com"); // both or neither; a worker in any datacenter sends it
+        });
+        // end
+
+        await using JobWorker worker = mail.OpenWorker();
+        Assert.That((await worker.NextAsync()).GetPayload<string>(), Is.EqualTo("ann@example.com"));
+        Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
+    }
+
+    [Test]
     public async Task A_completion_is_built_again_when_a_record_that_it_read_has_changed()
     {
         await using LoomTestStore test = new();
@@ -81,9 +103,13 @@ internal sealed class JobSampleTests
     }
 
     [Test]
-    public void The_page_holds_these_very_lines([Values("enqueue", "schedule", "host", "handler")] string sample)
+    public void The_page_holds_these_very_lines(
+        [Values("enqueue", "schedule", "host", "handler", "readme")] string sample
+    )
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/jobs.md"));
+        string page = File.ReadAllText(
+            Path.Combine(TestRun.Repository, sample == "readme" ? "README.md" : "docs/jobs.md")
+        );
         string here = File.ReadAllText(
             Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Jobs/JobSampleTests.cs")
         );
@@ -92,6 +118,8 @@ internal sealed class JobSampleTests
             Is.EqualTo(EmbeddingSampleTests.Lines(here.Split($"// sample: {sample}\n")[1].Split("// end\n")[0]))
         );
     }
+
+    private sealed record Item(string Name, int Count);
 
     // sample: handler
     public sealed record Export(string User, int Pages);

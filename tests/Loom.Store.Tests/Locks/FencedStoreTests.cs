@@ -13,6 +13,21 @@ internal sealed class FencedStoreTests
     private static readonly byte[] B = "b"u8.ToArray();
     private static readonly byte[] LockEntry = "jobs/1"u8.ToArray();
 
+    [Test]
+    public async Task A_failure_branch_that_may_have_written_is_never_reported_as_not_applied()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
+        await fenced.PutAsync(B, default);
+        node.Deduplicates = true;
+        node.Fault = write => write ? null : new Raft.RaftException(Raft.RaftErrorCode.NoQuorum, "cut off");
+        Assert.That(
+            async () => await fenced.TransactAsync(t => t.When(Exists(A)).Otherwise().Put(A, default)),
+            Throws.TypeOf<OutcomeUnknownException>()
+        );
+        Assert.That(store.Get(A), Is.Not.Null);
+    }
+
     /// <summary>
     /// Goal: the fence is invisible while it stands. Method: random transactions on two stores, under a fence on one of
     /// them, every answer compared; then the same ones with the fence down.
