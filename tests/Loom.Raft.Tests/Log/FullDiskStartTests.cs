@@ -1,8 +1,6 @@
-using Loom.Raft.Consensus;
 using Loom.Raft.Log;
-using Loom.Raft.Model;
 using Loom.Shared;
-using Loom.Simulation.Disk;
+using Loom.Testing.Disk;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Log;
