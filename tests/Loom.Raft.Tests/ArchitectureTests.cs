@@ -35,7 +35,7 @@ public sealed class ArchitectureTests
         (
             "System.Threading.Monitor",
             "below the host there is one thread (T2)",
-            [Facade, Host, Transport, "Formation", "Snapshots", "Shared"]
+            [Facade, Host, Transport, "Formation", "Snapshots", "Platform", "Shared"]
         ),
         ("System.Threading.Timer", "time is an input (T1)", []),
         ("System.Threading.PeriodicTimer", "time is an input (T1)", []),
