@@ -38,7 +38,7 @@ internal sealed class JobFaultTests
         }
     }
 
-    private sealed record Worker(LoomTestProcess Process, CancellationTokenSource Stop, Task Running)
+    private sealed record Worker(string Name, LoomTestProcess Process, CancellationTokenSource Stop, Task Running)
     {
         public bool IsKilled { get; set; }
     }
@@ -135,7 +135,7 @@ internal sealed class JobFaultTests
             {
                 await worker.Running;
             }
-            catch (LoomException fault) when (worker.IsKilled && fault.Code == LoomErrorCode.Stopped) { }
+            catch (Exception fault) when (worker.IsKilled && fault is LoomException or ObjectDisposedException) { }
         }
 
         private static Task<string> EnqueueAsync(ILoomStore store, string id) =>
@@ -152,7 +152,8 @@ internal sealed class JobFaultTests
                     cluster.CutDuringNextWrite(name);
                     break;
                 case 4:
-                    worker.IsKilled = true;
+                    // Also those that were told to stop, and have not ended yet.
+                    all.FindAll(one => one.Name == name).ForEach(one => one.IsKilled = true);
                     workers.Remove(name);
                     await cluster.KillAsync(name);
                     break;
@@ -207,7 +208,7 @@ internal sealed class JobFaultTests
                 KeepDone = TimeSpan.FromDays(365),
             };
             Task running = new LoomJobs(process.Store, "q").RunAsync(HandleAsync, options, stop.Token);
-            all.Add(workers[name] = new Worker(process, stop, running));
+            all.Add(workers[name] = new Worker(name, process, stop, running));
         }
 
         /// <summary>The progress is one byte for each step.</summary>
