@@ -76,7 +76,11 @@ internal sealed class JobFaultTests
                 return;
             }
 
-            permits.Release();
+            if (random.Next(3) == 0)
+            {
+                permits.Release();
+            }
+
             try
             {
                 await ActAsync(name, worker);
@@ -150,6 +154,7 @@ internal sealed class JobFaultTests
                     break;
                 case 1 or 2 or 3:
                     cluster.CutDuringNextWrite(name);
+                    permits.Release(2);
                     break;
                 case 4:
                     // Also those that were told to stop, and have not ended yet.
@@ -214,6 +219,8 @@ internal sealed class JobFaultTests
         /// <summary>The progress is one byte for each step.</summary>
         private async Task HandleAsync(JobClaim job, CancellationToken token)
         {
+            // Every other job is deaf to its token, so only the fence stops its stale writes.
+            token = job.Id[^1] % 2 == 0 ? token : CancellationToken.None;
             for (int step = job.Progress.Length + 1; step <= Steps; step++)
             {
                 await permits.WaitAsync(token);
