@@ -38,7 +38,7 @@ internal sealed class JobFaultTests
         }
     }
 
-    private sealed record Worker(LoomTestProcess Process, CancellationTokenSource Stop, Task Running)
+    private sealed record Worker(string Name, LoomTestProcess Process, CancellationTokenSource Stop, Task Running)
     {
         public bool IsKilled { get; set; }
     }
@@ -76,7 +76,11 @@ internal sealed class JobFaultTests
                 return;
             }
 
-            permits.Release();
+            if (random.Next(3) == 0)
+            {
+                permits.Release();
+            }
+
             try
             {
                 await ActAsync(name, worker);
@@ -135,7 +139,7 @@ internal sealed class JobFaultTests
             {
                 await worker.Running;
             }
-            catch (LoomException fault) when (worker.IsKilled && fault.Code == LoomErrorCode.Stopped) { }
+            catch (Exception fault) when (worker.IsKilled && fault is LoomException or ObjectDisposedException) { }
         }
 
         private static Task<string> EnqueueAsync(ILoomStore store, string id) =>
@@ -150,9 +154,11 @@ internal sealed class JobFaultTests
                     break;
                 case 1 or 2 or 3:
                     cluster.CutDuringNextWrite(name);
+                    permits.Release(2);
                     break;
                 case 4:
-                    worker.IsKilled = true;
+                    // Also those that were told to stop, and have not ended yet.
+                    all.FindAll(one => one.Name == name).ForEach(one => one.IsKilled = true);
                     workers.Remove(name);
                     await cluster.KillAsync(name);
                     break;
@@ -207,12 +213,14 @@ internal sealed class JobFaultTests
                 KeepDone = TimeSpan.FromDays(365),
             };
             Task running = new LoomJobs(process.Store, "q").RunAsync(HandleAsync, options, stop.Token);
-            all.Add(workers[name] = new Worker(process, stop, running));
+            all.Add(workers[name] = new Worker(name, process, stop, running));
         }
 
         /// <summary>The progress is one byte for each step.</summary>
         private async Task HandleAsync(JobClaim job, CancellationToken token)
         {
+            // Every other job is deaf to its token, so only the fence stops its stale writes.
+            token = job.Id[^1] % 2 == 0 ? token : CancellationToken.None;
             for (int step = job.Progress.Length + 1; step <= Steps; step++)
             {
                 await permits.WaitAsync(token);
