@@ -1,0 +1,25 @@
+using Loom.Samples;
+using Loom.Store;
+
+await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder
+    .Services.AddLoom(builder.Configuration.GetSection("Loom"))
+    .AddJobWorker<NodeWorker>("nodes", options => options.Concurrency = 4)
+    .AddJobWorker<ExpiryWorker>("expiries");
+builder.Services.AddSingleton<Provisioning>();
+builder.Services.AddSingleton(_ => new HttpClient { BaseAddress = new Uri(builder.Configuration["Cloud:Url"]!) });
+
+WebApplication app = builder.Build();
+app.MapHealthChecks("/readyz");
+
+Provisioning provisioning = app.Services.GetRequiredService<Provisioning>();
+app.MapPut("/clusters/{name}", provisioning.CreateAsync);
+app.MapGet("/clusters", (CancellationToken ct) =>
+    provisioning.Clusters.All().ReadAsync(ct).ToDictionaryAsync(record => record.Key, record => record.Value, null, ct)
+);
+app.MapGet("/tasks", (CancellationToken ct) =>
+    provisioning.Tasks.All().ReadAsync(ct).Select(record => record.Value).ToArrayAsync(ct)
+);
+app.Run();

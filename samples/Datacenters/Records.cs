@@ -1,0 +1,16 @@
+namespace Loom.Samples;
+
+/// <summary>What a user asks for. The lifetime counts from when all nodes are ready. Null: the cluster stays.</summary>
+internal sealed record ClusterRequest(int Nodes, TimeSpan? Lifetime = null);
+
+/// <summary>A cluster of machines that the service builds for a user. It is not Loom's own cluster.</summary>
+internal sealed record Cluster(ClusterRequest Request, int ReadyNodes = 0, bool IsExpired = false)
+{
+    public bool IsReady => ReadyNodes == Request.Nodes;
+}
+
+/// <summary>One machine of a cluster. One job builds it.</summary>
+internal sealed record Node(string Cluster, int Number);
+
+/// <summary>A finished step in the build of a node, and the datacenter that did it.</summary>
+internal sealed record NodeTask(Node Node, string Step, string Datacenter);

@@ -1,0 +1,49 @@
+namespace Loom.Samples;
+
+/// <summary>The load balancer in front of the shop.</summary>
+internal static class Haproxy
+{
+    /// <summary>The path of the program. Debian puts it in /usr/sbin, which is not on the PATH of most users.</summary>
+    public static string Find() =>
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(Path.PathSeparator)
+            .Append("/usr/sbin")
+            .Select(folder => Path.Combine(folder, "haproxy"))
+            .FirstOrDefault(File.Exists)
+        ?? throw new SampleFailedException(
+            "This sample needs HAProxy, and found none. Install it: apt-get install haproxy, or brew install haproxy."
+        );
+
+    /// <summary>Starts the balancer, and returns its URL.</summary>
+    public static string Start(string program, Fleet fleet)
+    {
+        string url = Server.FreeUrl();
+        IEnumerable<string> servers = fleet.Servers.Select(server => $"server {server} {new Uri(server.Url).Authority}");
+        fleet.Run(
+            program,
+            ["-db", "-f"],
+            $"""
+            global
+                maxconn 200
+
+            listen shop
+                bind {new Uri(url).Authority}
+                mode http
+                balance roundrobin
+                timeout connect 2s
+                timeout client 30s
+                timeout server 30s
+                timeout check 5s
+
+                # A server gets requests while writes through it work.
+                option httpchk GET /lb/write
+                default-server check inter 500ms fall 2 rise 1
+
+                # A request that could not connect goes to another server.
+                option redispatch 1
+                {string.Join("\n    ", servers)}
+            """
+        );
+        return url;
+    }
+}

@@ -1,0 +1,19 @@
+using Loom.Samples;
+using Loom.Store;
+
+await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
+
+WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
+builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddJobWorker<Mailer>("mail");
+builder.Services.AddSingleton<Shop>();
+
+WebApplication app = builder.Build();
+app.MapHealthChecks("/readyz");
+
+Shop shop = app.Services.GetRequiredService<Shop>();
+app.MapPut("/orders/{id}", shop.PlaceAsync);
+app.MapGet("/orders", (CancellationToken ct) => shop.Orders.All().ReadAsync(ct));
+app.MapPut("/stock/{item}", (string item, Stock stock, CancellationToken ct) => shop.Stock.PutAsync(item, stock, ct));
+app.MapGet("/stock/{item}", (string item) => shop.Stock.GetAsync(item, ReadConsistency.Linearizable));
+app.MapGet("/mails", (CancellationToken ct) => shop.Mails.ListAsync(cancellationToken: ct));
+app.Run();

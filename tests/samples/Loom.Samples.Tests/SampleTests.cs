@@ -1,0 +1,69 @@
+using System.Reflection;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Samples.Tests;
+
+/// <summary>Each sample is listed, runs with its command, finds that its claim holds, and leaves nothing behind.</summary>
+public sealed class SampleTests
+{
+    private static readonly string Folder = Path.Combine(TestRun.Repository, "samples");
+
+    private static IEnumerable<string> Names() =>
+        Directory
+            .GetDirectories(Folder)
+            .Where(sample => File.Exists(Path.Combine(sample, "Program.cs")))
+            .Select(sample => Path.GetFileName(sample))
+            .Order(StringComparer.Ordinal);
+
+    [TestCaseSource(nameof(Names))]
+    public async Task The_claim_of_a_sample_holds(string name)
+    {
+        string command = $"dotnet run --project samples/{name}";
+        Assert.That(File.ReadAllText(Path.Combine(Folder, "README.md")), Does.Contain($"`{command}`"));
+        if (name == "Shop")
+        {
+            Shell.Require("haproxy");
+        }
+
+        string built = typeof(SampleTests).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
+        DirectoryInfo temporary = Directory.CreateTempSubdirectory("loom-samples-");
+        try
+        {
+            (int exitCode, string output, string errors) = await Shell.RunAsync(
+                $"TMPDIR='{temporary.FullName}' {command} --no-build -c {built}",
+                TestRun.Repository
+            );
+
+            // The reason is the end of the errors, and CI shows only the start of a message.
+            string reason = errors[Math.Max(0, errors.LastIndexOf("FAILED:", StringComparison.Ordinal))..];
+            Assert.That(exitCode, Is.Zero, $"{reason}\n{output}\n{errors}");
+            Assert.That(output, Does.Contain("  ok: ").And.EndWith("All checks held.\n"));
+            Assert.That(temporary.GetDirectories("loom-sample-*"), Is.Empty, "The sample has left its data behind.");
+            Assert.That(ProcessesThatName(temporary.FullName), Is.Empty, "The sample has left processes behind.");
+        }
+        finally
+        {
+            temporary.Delete(recursive: true);
+        }
+    }
+
+    /// <summary>The servers and HAProxy have a path in the sample's directory among their arguments.</summary>
+    private static string[] ProcessesThatName(string path) =>
+        Directory.Exists("/proc")
+            ? [.. Directory.GetDirectories("/proc").Select(CommandLine).Where(line => line.Contains(path))]
+            : [];
+
+    private static string CommandLine(string process)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(process, "cmdline"));
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // It has just ended, or it is no process.
+            return "";
+        }
+    }
+}
