@@ -7,7 +7,7 @@ internal sealed class ExpiryWorker(Provisioning provisioning) : IJobHandler
 {
     public async Task RunAsync(JobClaim job, CancellationToken cancellationToken) =>
         await job.CompleteAsync(
-            t => t.Update(provisioning.Clusters, job.GetPayload<string>()!, old => old! with { IsExpired = true }),
+            t => t.Update(provisioning.Clusters, job.GetPayload<string>(), old => old! with { IsExpired = true }),
             cancellationToken
         );
 }

@@ -9,7 +9,7 @@ internal sealed class NodeWorker(Provisioning provisioning, HttpClient cloud, IC
 
     public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
     {
-        Node node = job.GetPayload<Node>()!;
+        Node node = job.GetPayload<Node>();
         string datacenter = configuration["Loom:Name"]!;
 
         // The progress is the number of finished steps: 0 for a new job, more for one that was taken over.

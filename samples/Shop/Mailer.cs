@@ -8,7 +8,7 @@ internal sealed class Mailer(ILogger<Mailer> log) : IJobHandler
     public Task RunAsync(JobClaim job, CancellationToken cancellationToken)
     {
         // A real shop calls its mail service here, with job.Id as the key against duplicates.
-        Order order = job.GetPayload<Order>()!;
+        Order order = job.GetPayload<Order>();
         log.LogInformation("Dear {Customer}, thank you for {Count} x {Item}.", order.Customer, order.Count, order.Item);
         return Task.CompletedTask;
     }
