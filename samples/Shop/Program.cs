@@ -4,11 +4,12 @@ using Loom.Store;
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddJobWorker<Mailer>("mail");
+builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddClientEndpoint().AddJobWorker<Mailer>("mail");
 builder.Services.AddSingleton<Shop>();
 
 WebApplication app = builder.Build();
-app.MapHealthChecks("/readyz");
+app.MapLoomProbes(); // HAProxy asks /lb/write
+app.MapLoom(); // for loom and etcdctl, on a port of its own
 
 Shop shop = app.Services.GetRequiredService<Shop>();
 app.MapPut("/orders/{id}", shop.PlaceAsync);

@@ -42,6 +42,10 @@ internal static class Story
 
         JobInfo[] mails = await fleet.GetAsync<JobInfo[]>($"{shop}/mails", all => all.All(job => job.State == JobState.Done));
         Check(mails.Length == accepted.Length, $"{mails.Length} mail jobs are done: one for each order.");
+
+        // An operator would use etcdctl or loom. This is the same API as JSON, where bytes are Base64.
+        (_, string range) = await fleet.SendAsync(HttpMethod.Post, $"{leader.LoomUrl}/v3/kv/range", new { key = "stock/r/apple"u8.ToArray() });
+        Check(range.Contains(Convert.ToBase64String("""{"Count":0}"""u8)), $"etcd's API at {leader.LoomUrl} shows the same stock.");
     }
 
     private static async Task<Guid[]> OrderAsync(Fleet fleet, string shop, Server victim)
