@@ -3,7 +3,8 @@ using Loom.Store;
 namespace Loom.Samples;
 
 /// <summary>Builds one node, step by step. It runs in every datacenter, and has no code for the death of another one.</summary>
-internal sealed class NodeWorker(Provisioning provisioning, HttpClient cloud, IConfiguration configuration) : IJobHandler
+internal sealed class NodeWorker(Provisioning provisioning, HttpClient cloud, IConfiguration configuration)
+    : IJobHandler
 {
     public static readonly string[] Steps = ["create", "bootstrap", "install", "start"];
 

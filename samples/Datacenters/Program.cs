@@ -1,5 +1,4 @@
 using Loom.Samples;
-using Loom.Store;
 
 await Launcher.TellUnlessServerAsync(Story.TellAsync); // only the sample needs this line
 

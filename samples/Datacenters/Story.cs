@@ -20,13 +20,15 @@ internal static class Story
         await fleet.PutAsync($"{east.Url}/clusters/hadoop", new ClusterRequest(6));
         await fleet.PutAsync($"{east.Url}/clusters/web", new ClusterRequest(4));
         await fleet.PutAsync($"{east.Url}/clusters/trial", new ClusterRequest(2, Lifetime: TimeSpan.FromSeconds(1)));
-        Say($"A user asks east for three clusters with {Nodes} nodes. Each node takes: {string.Join(", ", NodeWorker.Steps)}.");
+        Say(
+            $"A user asks east for three clusters with {Nodes} nodes. Each node takes: {string.Join(", ", NodeWorker.Steps)}."
+        );
 
         await fleet.UntilAsync("all nodes to reach their installation", () => cloud.Installing.Count == Nodes);
         Node[] orphans = [.. cloud.Installing.Where(node => node.Value == east.Name).Select(node => node.Key)];
         east.Kill();
         Stopwatch sinceKill = Stopwatch.StartNew();
-        Say($"kill -9 east, while it installs {orphans.Length} nodes. Its claims end after 10 s.");
+        Say($"kill -9 east, while it installs {orphans.Length} nodes. Its claims end within 10 s.");
         cloud.FinishInstallations();
 
         await fleet.PutAsync($"{west.Url}/clusters/web", new ClusterRequest(4));
@@ -36,21 +38,31 @@ internal static class Story
         await fleet.GetAsync<Dictionary<string, Cluster>>(clusters, all => all.Values.All(cluster => cluster.IsReady));
         Say($"After {sinceKill.Elapsed.TotalSeconds:0.0} s, all clusters are ready. The nodes that east had begun:");
         NodeTask[] tasks = await fleet.GetAsync<NodeTask[]>($"{west.Url}/tasks");
-        foreach (IGrouping<Node, NodeTask> node in tasks.Where(task => orphans.Contains(task.Node)).GroupBy(task => task.Node))
+        foreach (
+            IGrouping<Node, NodeTask> node in tasks
+                .Where(task => orphans.Contains(task.Node))
+                .GroupBy(task => task.Node)
+        )
         {
             string steps = string.Join(", ", node.Select(task => $"{task.Step} in {task.Datacenter}"));
             Say($"  {node.Key.Cluster} {node.Key.Number}: {steps}");
         }
 
         Check(
-            orphans.Length > 0 && orphans.All(node => cloud.LaterCalls.Any(call => call.Node == node && call.Step == "install")),
+            orphans.Length > 0
+                && orphans.All(node => cloud.LaterCalls.Any(call => call.Node == node && call.Step == "install")),
             "The other datacenters took over every job of east."
         );
         Check(cloud.LaterCalls.All(call => call.Step is "install" or "start"), "No finished step was done again.");
         Check(tasks.Length == Nodes * NodeWorker.Steps.Length, $"All {tasks.Length} tasks are recorded.");
 
-        Dictionary<string, Cluster> end = await fleet.GetAsync<Dictionary<string, Cluster>>(clusters, all => all["trial"].IsExpired);
+        Dictionary<string, Cluster> end = await fleet.GetAsync<Dictionary<string, Cluster>>(clusters, all =>
+            all["trial"].IsExpired
+        );
         Check(end.Values.Sum(cluster => cluster.ReadyNodes) == Nodes, "Each node was counted once.");
-        Check(end.Values.Count(cluster => cluster.IsExpired) == 1, "The trial cluster has expired, although east is dead.");
+        Check(
+            end.Values.Count(cluster => cluster.IsExpired) == 1,
+            "The trial cluster has expired, although east is dead."
+        );
     }
 }

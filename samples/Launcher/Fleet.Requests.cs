@@ -21,7 +21,11 @@ public sealed partial class Fleet
     public int Repeats => repeats;
 
     /// <summary>Sends a request until its answer is no server error, as a client should. The body goes as JSON.</summary>
-    public async Task<(HttpStatusCode Status, string Body)> SendAsync(HttpMethod method, string url, object? body = null)
+    public async Task<(HttpStatusCode Status, string Body)> SendAsync(
+        HttpMethod method,
+        string url,
+        object? body = null
+    )
     {
         (HttpStatusCode Status, string Body) answer = default;
         await UntilAsync(

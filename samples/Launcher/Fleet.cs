@@ -99,7 +99,9 @@ public sealed partial class Fleet : IDisposable
         {
             if (children.Find(child => child.HasCrashed) is { } crashed)
             {
-                throw new SampleFailedException($"The process {crashed.Name} has ended by itself. Its output is above.");
+                throw new SampleFailedException(
+                    $"The process {crashed.Name} has ended by itself. Its output is above."
+                );
             }
         }
     }

@@ -15,7 +15,7 @@ internal static class Story
 
         first.Kill();
         Stopwatch sinceKill = Stopwatch.StartNew();
-        Say($"kill -9 {first}. The others wait until its lease of 5 s has ended.");
+        Say($"kill -9 {first}. The others wait for the end of its lease, at most 5 s.");
 
         string url = $"{fleet.Servers.First(server => server != first).Url}/invoices";
         Invoice next = (await fleet.GetAsync<Invoice[]>(url, all => all[^1].Server != first.Name))[^1];

@@ -34,7 +34,9 @@ internal static class Story
     /// <summary>Each server reads its own replica, so it may show a change a moment later than another.</summary>
     private static async Task ExpectAsync(Fleet fleet, Offer wanted, params Server[] servers)
     {
-        await Task.WhenAll(servers.Select(server => fleet.GetAsync<Offer>($"{server.Url}/offer", seen => seen == wanted)));
+        await Task.WhenAll(
+            servers.Select(server => fleet.GetAsync<Offer>($"{server.Url}/offer", seen => seen == wanted))
+        );
         Say($"  ok: \"{wanted.Banner}\", {wanted.Percent} % off, on {string.Join<Server>(", ", servers)}.");
     }
 }

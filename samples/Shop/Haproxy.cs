@@ -18,7 +18,9 @@ internal static class Haproxy
     public static string Start(string program, Fleet fleet)
     {
         string url = Server.FreeUrl();
-        IEnumerable<string> servers = fleet.Servers.Select(server => $"server {server} {new Uri(server.Url).Authority}");
+        IEnumerable<string> servers = fleet.Servers.Select(server =>
+            $"server {server} {new Uri(server.Url).Authority}"
+        );
         fleet.Run(
             program,
             ["-db", "-f"],

@@ -19,7 +19,9 @@ internal static class Story
         await fleet.StartAsync();
         string shop = Haproxy.Start(haproxy, fleet);
         await fleet.PutAsync($"{shop}/stock/apple", new Stock(Apples));
-        Say($"HAProxy is at {shop}. The shop has {Apples} apples. {Customers} customers send {Orders} orders for one each.");
+        Say(
+            $"HAProxy is at {shop}. The shop has {Apples} apples. {Customers} customers send {Orders} orders for one each."
+        );
 
         Server leader = await fleet.FindAsync("/lb/leader");
         Guid[] accepted = await OrderAsync(fleet, shop, leader);
@@ -40,12 +42,21 @@ internal static class Story
             );
         }
 
-        JobInfo[] mails = await fleet.GetAsync<JobInfo[]>($"{shop}/mails", all => all.All(job => job.State == JobState.Done));
+        JobInfo[] mails = await fleet.GetAsync<JobInfo[]>($"{shop}/mails", all =>
+            all.All(job => job.State == JobState.Done)
+        );
         Check(mails.Length == accepted.Length, $"{mails.Length} mail jobs are done: one for each order.");
 
         // An operator would use etcdctl or loom. This is the same API as JSON, where bytes are Base64.
-        (_, string range) = await fleet.SendAsync(HttpMethod.Post, $"{leader.LoomUrl}/v3/kv/range", new { key = "stock/r/apple"u8.ToArray() });
-        Check(range.Contains(Convert.ToBase64String("""{"Count":0}"""u8)), $"etcd's API at {leader.LoomUrl} shows the same stock.");
+        (_, string range) = await fleet.SendAsync(
+            HttpMethod.Post,
+            $"{leader.LoomUrl}/v3/kv/range",
+            new { key = "stock/r/apple"u8.ToArray() }
+        );
+        Check(
+            range.Contains(Convert.ToBase64String("""{"Count":0}"""u8)),
+            $"etcd's API at {leader.LoomUrl} shows the same stock."
+        );
     }
 
     private static async Task<Guid[]> OrderAsync(Fleet fleet, string shop, Server victim)
@@ -78,7 +89,7 @@ internal static class Story
                 }
             }
         );
-        Say($"All orders have an answer. Customers repeated {fleet.Repeats - earlierRepeats} requests that had failed.");
+        Say($"All orders have an answer. Requests that failed and were repeated: {fleet.Repeats - earlierRepeats}.");
         return [.. accepted];
     }
 

@@ -18,7 +18,7 @@ public sealed partial class TutorialTests
     {
         Shell.Require("curl");
         Shell.Require("etcdctl");
-        Match[] blocks = [.. Block().Matches(PageWithFreePorts())];
+        Match[] blocks = Block().Matches(PageWithFreePorts()).ToArray();
         DirectoryInfo folder = Directory.CreateTempSubdirectory("loom-tutorial-");
         try
         {
