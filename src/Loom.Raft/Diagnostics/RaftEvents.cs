@@ -57,4 +57,5 @@ internal static class RaftEvents
     public static readonly EventId LaneEnded = new(2050, nameof(LaneEnded));
     public static readonly EventId ConnectionRefused = new(2051, nameof(ConnectionRefused));
     public static readonly EventId PeerUnreachable = new(2052, nameof(PeerUnreachable));
+    public static readonly EventId NotOnLinux = new(2053, nameof(NotOnLinux));
 }
