@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
 using Loom.TestSupport;
+using NUnit.Framework;
 
 namespace Loom.Scenarios;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Raft;
 
@@ -23,17 +22,27 @@ internal sealed class SharedLeases(ILoomStore store)
 
     private readonly Lock gate = new();
     private readonly List<Shared> known = [];
+    private readonly long began = store.Time.GetTimestamp();
 
     public static SharedLeases Of(ILoomStore store) => OfStores.GetValue(store, static own => new SharedLeases(own));
 
     /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
-    public async ValueTask<T> WriteAsync<T>(TimeSpan timeToLive, Func<long, ValueTask<T>> write, CancellationToken ct)
+    /// <remarks>
+    /// Only writes to the same <paramref name="map"/> share a lease; the empty name stands for plain keys. An update puts
+    /// index entries under the record's lease, and its user may have rights to that map alone.
+    /// </remarks>
+    public async ValueTask<T> WriteAsync<T>(
+        string map,
+        TimeSpan timeToLive,
+        Func<long, ValueTask<T>> write,
+        CancellationToken ct
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         for (int tries = 1; ; tries++)
         {
             ct.ThrowIfCancellationRequested();
-            Shared lease = Take(timeToLive.TotalSeconds);
+            Shared lease = Take(map, timeToLive.TotalSeconds);
             long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
             try
             {
@@ -49,17 +58,20 @@ internal sealed class SharedLeases(ILoomStore store)
 
     /// <summary>
     /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
-    /// slack away from all others, whatever times the callers ask for.
+    /// slack away from all others of its map, whatever times the callers ask for.
     /// </summary>
-    private Shared Take(double seconds)
+    private Shared Take(string map, double seconds)
     {
         double slack = Math.Max(1, seconds / 100);
         long clusterTime = ClusterTime();
-        long now = Stopwatch.GetTimestamp();
+        TimeSpan now = store.Time.GetElapsedTime(began);
         lock (gate)
         {
             Shared? lease = known.FindLast(one =>
-                one.Left(now, clusterTime) is var left && left >= seconds && left <= Math.Ceiling(seconds + (2 * slack))
+                one.Map == map
+                && one.Left(now, clusterTime) is var left
+                && left >= seconds
+                && left <= Math.Ceiling(seconds + (2 * slack))
             );
             if (lease is null)
             {
@@ -69,7 +81,7 @@ internal sealed class SharedLeases(ILoomStore store)
                     known.RemoveAt(0);
                 }
 
-                known.Add(lease = new Shared(Math.Ceiling(seconds + slack), now, GrantAsync));
+                known.Add(lease = new Shared(Math.Ceiling(seconds + slack), now, GrantAsync) { Map = map });
             }
 
             if (++lease.Puts == MaxPuts)
@@ -125,14 +137,16 @@ internal sealed class SharedLeases(ILoomStore store)
 
     private sealed class Shared
     {
-        private readonly long askedAt;
+        private readonly TimeSpan askedAt;
 
-        public Shared(double seconds, long askedAt, Func<Shared, Task<long>> grant)
+        public Shared(double seconds, TimeSpan askedAt, Func<Shared, Task<long>> grant)
         {
             this.askedAt = askedAt;
             Seconds = seconds;
             Id = new Lazy<Task<long>>(() => grant(this));
         }
+
+        public required string Map { get; init; }
 
         public double Seconds { get; }
 
@@ -145,14 +159,10 @@ internal sealed class SharedLeases(ILoomStore store)
         public long? GrantedAt { get; set; }
 
         /// <summary>
-        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the stopwatch is on the
-        /// safe side. It misses a suspended machine and a clock that a test moves: cluster time shows those.
+        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the store's clock is on
+        /// the safe side. That clock misses the time in which the machine was suspended: cluster time shows it.
         /// </summary>
-        public double Left(long now, long clusterTime) =>
-            Seconds
-            - Math.Max(
-                Stopwatch.GetElapsedTime(askedAt, now).TotalSeconds,
-                (clusterTime - (GrantedAt ?? clusterTime)) / 1e9
-            );
+        public double Left(TimeSpan now, long clusterTime) =>
+            Seconds - Math.Max((now - askedAt).TotalSeconds, (clusterTime - (GrantedAt ?? clusterTime)) / 1e9);
     }
 }
