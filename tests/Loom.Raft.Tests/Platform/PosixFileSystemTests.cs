@@ -36,8 +36,9 @@ public sealed class PosixFileSystemTests
             Assert.That(bytes, Is.EqualTo("abc\0"u8.ToArray()));
             file.Allocate(10);
             Assert.That(file.Length, Is.EqualTo(1L << 20), "it never gets shorter");
-            Assert.That(() => file.Allocate(1L << 43), Throws.InstanceOf<IOException>(), "8 TiB are not there");
-            Assert.That(file.Length, Is.EqualTo(1L << 20));
+
+            // Too much is not asked for here: ext4 takes the whole disk before it refuses, and other tests run beside
+            // this one. FullDiskTests do that on disks of their own.
         }
         finally
         {
