@@ -51,7 +51,8 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     /// <summary>The exact bytes of a value, and a line end.</summary>
     public void Raw(ByteString value) => output.WriteLine(TryText(value) ?? Encoding.Latin1.GetString(value.Span));
 
-    public void Table(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows)
+    /// <summary>A wide table gets no frame: a frame that is fitted to the terminal would squeeze its columns.</summary>
+    public void Table(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows, bool isWide = false)
     {
         if (Mode == OutputMode.Plain)
         {
@@ -60,7 +61,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
                 output.WriteLine(string.Join('\t', row));
             }
         }
-        else if (isTerminal)
+        else if (isTerminal && !isWide)
         {
             // Only on a terminal: elsewhere Spectre wraps at 80 columns.
             IAnsiConsole console = AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(output) });

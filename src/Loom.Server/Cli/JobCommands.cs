@@ -62,7 +62,15 @@ internal static class JobCommands
             }
 
             JobTable.Write(session.Data, [.. jobs.Take(most)], more: jobs.Count > most);
-            if (jobs.Count > most)
+            if (jobs.Count == 0)
+            {
+                session.Note(
+                    parsed.GetValue(queue) is { } name
+                        ? $"The queue {name} has no such jobs. Leave out its name to see all queues."
+                        : "There are no such jobs."
+                );
+            }
+            else if (jobs.Count > most)
             {
                 session.Note($"There are more than {most} jobs. Name a queue or a --state, or raise --limit.");
             }

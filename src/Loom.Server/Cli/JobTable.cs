@@ -22,7 +22,8 @@ internal static class JobTable
         {
             data.Table(
                 ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR"],
-                [.. jobs.Select(Row)]
+                [.. jobs.Select(Row)],
+                isWide: true
             );
         }
     }

@@ -81,7 +81,11 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     }
 
     private Task WriteAsync(Random random, CancellationToken token) =>
-        random.Next(WritesPerCluster) == 0 ? CreateClusterAsync(random, token) : VisitAsync(random, token);
+        // The first clusters give every worker something to do from the start.
+        Volatile.Read(ref nextId) < Writers
+        || random.Next(WritesPerCluster) == 0
+            ? CreateClusterAsync(random, token)
+            : VisitAsync(random, token);
 
     /// <summary>A cluster, its three tasks and their jobs appear together or not at all.</summary>
     private Task CreateClusterAsync(Random random, CancellationToken token)

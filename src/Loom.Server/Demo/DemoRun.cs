@@ -127,6 +127,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             await Task.Delay(100, token);
         }
 
+        view.Event("no worker is frozen: no standby ran a job in time, or this system cannot stop a process");
+
         static bool Runs(DemoNode node, JobInfo job) => job.Worker == $"{node.Name}@{node.Datacenter}";
     }
 

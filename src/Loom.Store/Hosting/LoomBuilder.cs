@@ -1,10 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Store;
 
@@ -77,6 +79,50 @@ public sealed class LoomBuilder
             return new JobWorkerService<T>(new LoomJobs(GetStore(provider), queue), provider, options);
         });
         return this;
+    }
+
+    /// <summary>
+    /// Adds a recurring job, as <see cref="JobQueue.ScheduleAsync"/> does. The host stores it after its start, and tries
+    /// until the cluster has a quorum. Removing this call does not remove the schedule: <see cref="JobQueue.UnscheduleAsync"/> does.
+    /// </summary>
+    /// <param name="queue">The queue that gets the jobs.</param>
+    /// <param name="name">The schedule's name in that queue.</param>
+    /// <param name="cron">Five fields, or six with seconds first.</param>
+    /// <param name="payload">The payload of each job.</param>
+    /// <param name="options">Time zone, catching up, priority and attempts.</param>
+    /// <exception cref="ArgumentException">At once: a name, the expression or the time zone is wrong.</exception>
+    public LoomBuilder AddJobSchedule(
+        string queue,
+        string name,
+        string cron,
+        ReadOnlyMemory<byte> payload = default,
+        JobScheduleOptions? options = null
+    )
+    {
+        Jobs.JobKeys.CheckName(queue, nameof(queue));
+        JobSchedule schedule = Jobs.Timetable.Checked(name, cron, payload, options, TimeProvider.System.GetUtcNow());
+        Services.AddSingleton<IHostedService>(provider => new JobScheduleService(
+            new LoomJobs(GetStore(provider), queue),
+            schedule,
+            provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobEvents.Category) ?? NullLogger.Instance
+        ));
+        return this;
+    }
+
+    /// <summary>Adds a recurring job whose payload is JSON.</summary>
+    /// <inheritdoc cref="AddJobSchedule(string, string, string, ReadOnlyMemory{byte}, JobScheduleOptions?)"/>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    [OverloadResolutionPriority(-1)]
+    public LoomBuilder AddJobSchedule<T>(
+        string queue,
+        string name,
+        string cron,
+        T payload,
+        JobScheduleOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(payload);
+        return AddJobSchedule(queue, name, cron, LoomSerializer.Json<T>().Serialize(payload), options);
     }
 
     /// <summary>

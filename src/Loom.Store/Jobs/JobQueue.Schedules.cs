@@ -24,19 +24,15 @@ public partial class JobQueue
         CancellationToken cancellationToken = default
     )
     {
-        JobKeys.CheckName(name, "schedule");
-        ArgumentNullException.ThrowIfNull(cron);
-        options ??= new JobScheduleOptions();
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxAttempts, 1);
+        JobSchedule asked = Timetable.Checked(name, cron, payload, options, time.GetUtcNow());
         byte[] key = Keys.Schedule[name];
         for (int tries = 0; tries < MaxTries; tries++)
         {
-            DateTimeOffset next = Timetable.First(cron, options.TimeZone, time.GetUtcNow());
             TransactionResult read = await run(new Transaction([], [Keys.Schedule.Get(name)], []), cancellationToken)
                 .ConfigureAwait(false);
             KeyValue? pair = JobReads.PairOf(read.Results[0]);
             JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
-            JobSchedule wanted = Timetable.Replace(stored, new(name, cron, next, payload, options), time.GetUtcNow());
+            JobSchedule wanted = Timetable.Replace(stored, asked, time.GetUtcNow());
             Transaction write = new(
                 [ModRevision(key) == (pair?.ModRevision ?? 0)],
                 [new PutOperation(key, Timetable.ToBytes(wanted))],

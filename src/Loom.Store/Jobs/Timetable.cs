@@ -29,13 +29,27 @@ internal static class Timetable
     public static byte[] ToBytes(JobSchedule schedule) =>
         JsonSerializer.SerializeToUtf8Bytes(schedule, JobJson.Default.JobSchedule);
 
-    /// <exception cref="ArgumentException">The expression or the zone is wrong, or it never falls due.</exception>
-    public static DateTimeOffset First(string cron, string zone, DateTimeOffset now) =>
-        Next(cron, zone, now)
-        ?? throw new ArgumentException(
-            $"The cron expression '{cron}' never falls due. Nothing was written.",
-            nameof(cron)
-        );
+    /// <summary>A new schedule with its first time.</summary>
+    /// <exception cref="ArgumentException">The name, the expression or the zone is wrong, or it never falls due.</exception>
+    public static JobSchedule Checked(
+        string name,
+        string cron,
+        ReadOnlyMemory<byte> payload,
+        JobScheduleOptions? options,
+        DateTimeOffset now
+    )
+    {
+        JobKeys.CheckName(name, "schedule");
+        ArgumentNullException.ThrowIfNull(cron);
+        options ??= new JobScheduleOptions();
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxAttempts, 1);
+        return Next(cron, options.TimeZone, now) is { } first
+            ? new JobSchedule(name, cron, first, payload, options)
+            : throw new ArgumentException(
+                $"The cron expression '{cron}' never falls due. Nothing was written.",
+                nameof(cron)
+            );
+    }
 
     /// <summary>A server that sets its schedules at its start must not wipe out a time that was missed.</summary>
     public static JobSchedule Replace(JobSchedule? stored, JobSchedule wanted, DateTimeOffset now) =>

@@ -12,7 +12,7 @@ public static class LoomSerializer
         "This call uses reflection. In a trimmed or native program, pass the JsonTypeInfo of a JsonSerializerContext.";
 
     /// <summary>
-    /// System.Text.Json with its defaults, and with public fields. A <c>byte[]</c> or
+    /// System.Text.Json with public fields. Constructor parameters without a default are required. A <c>byte[]</c> or
     /// <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. Calls that name no serializer use this one.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
@@ -45,8 +45,10 @@ public static class LoomSerializer
 
     private static JsonSerializerOptions? defaultOptions;
 
-    // Without fields, a tuple would be stored as {} and its contents lost.
-    private static JsonSerializerOptions DefaultOptions() => defaultOptions ??= new() { IncludeFields = true };
+    // Without fields, a tuple would be stored as {} and its contents lost. Without required parameters, a record of
+    // another type would be read as an empty one, and an update would write that over it.
+    private static JsonSerializerOptions DefaultOptions() =>
+        defaultOptions ??= new() { IncludeFields = true, RespectRequiredConstructorParameters = true };
 
     private static class Default<T>
     {

@@ -30,25 +30,27 @@ internal sealed class JobSampleTests
         );
         // end
 
-        // sample: schedule
-        await exports.ScheduleAsync("nightly", "30 2 * * *", new Export("all", Pages: 1), cancellationToken: ct);
-        // end
-
         LoomTestProcess victim = test.StartProcess();
         await using JobWorker doomed = new LoomJobs(victim.Store, "exports").OpenWorker();
         await (await doomed.NextAsync()).HeartbeatAsync(1);
         victim.Kill();
-        await test.AdvanceAsync(TimeSpan.FromHours(3));
+        await test.AdvanceAsync(TimeSpan.FromMinutes(149));
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration["Loom:DataDirectory"] = "unused";
         // sample: host
-        builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddJobWorker<Exporter>("exports");
+        LoomBuilder loom = builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));
+        loom.AddJobWorker<Exporter>("exports");
+        // end
+        // sample: schedule
+        loom.AddJobSchedule("exports", "nightly", "30 2 * * *", new Export("all", Pages: 1));
         // end
         builder.Services.UseLoomTestStore(test);
         using IHost host = builder.Build();
         await host.StartAsync(ct);
         await exports.UntilAsync("request-7", JobState.Done);
+        await UntilAsync(async () => (await exports.ListSchedulesAsync(ct)).Count == 1, "the schedule is stored");
+        await test.AdvanceAsync(TimeSpan.FromMinutes(1), ct);
         await exports.UntilAsync("nightly@2000-01-01T02:30:00Z", JobState.Done);
         await host.StopAsync(ct);
 
@@ -79,6 +81,24 @@ internal sealed class JobSampleTests
         await using JobWorker worker = mail.OpenWorker();
         Assert.That((await worker.NextAsync()).GetPayload<string>(), Is.EqualTo("ann@example.com"));
         Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
+    }
+
+    [Test]
+    public async Task A_host_with_a_schedule_starts_without_a_quorum_and_stores_it_later()
+    {
+        await using LoomTestCluster cluster = new();
+        cluster.Cut("east");
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        LoomBuilder loom = builder.Services.AddLoom().AddJobSchedule("q", "s", "@daily");
+        Assert.That(() => loom.AddJobSchedule("q", "s", "often"), Throws.ArgumentException);
+        builder.Services.UseLoomTestStore(cluster.StartProcess("east"));
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        await Task.Delay(50);
+        cluster.Heal();
+        LoomJobs jobs = new(cluster["west"], "q");
+        await UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 1, "the schedule is stored");
+        await host.StopAsync();
     }
 
     [Test]

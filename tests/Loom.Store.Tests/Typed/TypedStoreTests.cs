@@ -59,6 +59,20 @@ internal sealed class TypedStoreTests
     }
 
     [Test]
+    public async Task A_record_of_another_type_is_not_overwritten_and_a_new_parameter_with_a_default_reads_old_records()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await store.PutAsync("note", new { Text = "hi" });
+        Assert.That(
+            async () => await store.UpdateAsync<Item>("note", old => old),
+            Refused(LoomErrorCode.UnreadableRecord)
+        );
+        Assert.That(store.Get<Note>("note"), Is.EqualTo(new Note("hi")));
+    }
+
+    private sealed record Note(string Text, int Stars = 3);
+
+    [Test]
     public async Task Ids_are_unique_between_processes_and_cost_one_write_for_each_block()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

@@ -1,0 +1,43 @@
+using Loom.Store.Jobs;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Hosting;
+
+/// <summary>Stores one schedule when the cluster can take it. The host's start does not wait: servers start in any order.</summary>
+internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, ILogger log) : BackgroundService
+{
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        for (TimeSpan pause = Persistence.Pause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        {
+            try
+            {
+                await jobs.ScheduleAsync(
+                        schedule.Name,
+                        schedule.Cron,
+                        schedule.Payload,
+                        schedule.Options,
+                        stoppingToken
+                    )
+                    .ConfigureAwait(false);
+                return;
+            }
+            catch (LoomException fault)
+            {
+                if (pause == LongestPause || !Persistence.IsPassing(fault))
+                {
+                    log.ScheduleRefused(schedule.Name, jobs.Name, fault.Message);
+                }
+
+                await Task.Delay(pause, stoppingToken).ConfigureAwait(false);
+            }
+            catch (ObjectDisposedException)
+            {
+                return;
+            }
+        }
+    }
+}
