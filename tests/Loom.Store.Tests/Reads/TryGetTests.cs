@@ -48,7 +48,7 @@ internal sealed class TryGetTests
         Assert.That((store.TryGet(Key, value, out long revision), revision), Is.EqualTo((false, 0L)));
         Assert.That(() => store.TryGet(default, value, out _), Throws.InstanceOf<LoomException>());
         await store.DisposeAsync();
-        Assert.That(() => store.TryGet(Key, value, out _), Throws.InstanceOf<LoomException>());
+        Assert.That(() => store.TryGet(Key, value, out _), Throws.InstanceOf<ObjectDisposedException>());
         Assert.That(value.WrittenCount, Is.Zero);
     }
 
