@@ -63,7 +63,7 @@ internal static class LoomStoreFactory
                 machine,
                 copy,
                 () => Posix.FreeBytes(copy.DataDirectory),
-                metrics: new StoreMetrics(copy.Name)
+                metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
             );
         }
         catch (Exception exception)

@@ -34,7 +34,7 @@ internal static class ApiServices
         services.AddSingleton(_ => new HealthProbe(store()));
         services.AddSingleton(_ => new HeaderSource(store()));
         services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout));
-        services.AddSingleton(_ => new NodeMetrics(store(), settings.Name, calls));
+        services.AddSingleton(_ => new NodeMetrics(store(), settings.DataDirectory, calls));
         services.AddSingleton(_ => new Callers(store(), settings.SignedTokens));
         services.AddSingleton<EtcdCalls>();
         services.AddSingleton<LeaderLoss>();

@@ -4,10 +4,10 @@ using Loom.Server.Etcd.Tokens;
 namespace Loom.Server.Hosting;
 
 /// <summary>What the API needs to know of its member.</summary>
-/// <param name="Name">The member's, by which its meters are found.</param>
+/// <param name="DataDirectory">The member's; its meters are found by it.</param>
 /// <param name="ElectionTimeout">The member's.</param>
 /// <param name="Limits">Of requests and answers.</param>
-internal sealed record ApiSettings(string Name, TimeSpan ElectionTimeout, EtcdLimits Limits)
+internal sealed record ApiSettings(string DataDirectory, TimeSpan ElectionTimeout, EtcdLimits Limits)
 {
     /// <summary>Null: tokens are those of the store.</summary>
     public SignedTokens? SignedTokens { get; init; }

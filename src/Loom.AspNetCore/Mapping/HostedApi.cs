@@ -75,7 +75,7 @@ internal sealed class HostedApi : IAsyncDisposable
 
     private static ApiSettings SettingsOf(LoomOptions options) =>
         new(
-            options.Name,
+            options.DataDirectory,
             options.ElectionTimeout,
             new EtcdLimits
             {

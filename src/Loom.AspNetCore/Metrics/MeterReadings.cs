@@ -12,7 +12,7 @@ namespace Loom.Server.Metrics;
 /// </summary>
 internal sealed class MeterReadings : IDisposable
 {
-    private const string MemberTag = "loom.member";
+    private const string DirectoryTag = "loom.directory";
 
     /// <summary>Series that an instrument may have: its tags come from us, and are few.</summary>
     private const int MaxSeries = 256;
@@ -20,11 +20,12 @@ internal sealed class MeterReadings : IDisposable
     private readonly MeterListener listener = new();
     private readonly ConcurrentDictionary<Instrument, ConcurrentDictionary<string, double>> values = new();
     private readonly ConcurrentDictionary<Instrument, HistogramCounts> histograms = new();
-    private readonly string member;
+    private readonly string directory;
 
-    public MeterReadings(string member)
+    /// <param name="directory">The member's data directory: its name may be that of another store in this process.</param>
+    public MeterReadings(string directory)
     {
-        this.member = member;
+        this.directory = Path.GetFullPath(directory);
         listener.InstrumentPublished = Published;
         listener.MeasurementsCompleted = (instrument, state) =>
         {
@@ -126,7 +127,7 @@ internal sealed class MeterReadings : IDisposable
     {
         if (
             !instrument.Meter.Name.StartsWith("Loom.", StringComparison.Ordinal)
-            || instrument.Meter.Tags?.Any(tag => tag.Key == MemberTag && (string?)tag.Value == member) != true
+            || instrument.Meter.Tags?.Any(tag => tag.Key == DirectoryTag && (string?)tag.Value == directory) != true
         )
         {
             return;

@@ -19,10 +19,10 @@ internal sealed class NodeMetrics : IAsyncDisposable
     private readonly CancellationTokenSource closing = new();
     private Task sampling = Task.CompletedTask;
 
-    public NodeMetrics(ILoomStore store, string member, CallMetrics calls)
+    public NodeMetrics(ILoomStore store, string directory, CallMetrics calls)
     {
         this.calls = calls;
-        readings = new MeterReadings(member);
+        readings = new MeterReadings(directory);
         etcd = new EtcdMetrics(store, readings);
     }
 

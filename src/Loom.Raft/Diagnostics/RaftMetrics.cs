@@ -11,6 +11,7 @@ internal sealed class RaftMetrics : IDisposable
 {
     public const string MeterName = "Loom.Raft";
     public const string MemberTag = "loom.member";
+    public const string DirectoryTag = "loom.directory";
 
     // Seconds: etcd's, from 1 ms doubling, with two below for disks that are faster.
     private static readonly InstrumentAdvice<double> Buckets = new()
@@ -41,9 +42,15 @@ internal sealed class RaftMetrics : IDisposable
     private readonly Histogram<double> apply;
 
     /// <param name="member">The replica's name.</param>
-    public RaftMetrics(string member)
+    /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
+    public RaftMetrics(string member, string directory)
     {
-        meter = new Meter(new MeterOptions(MeterName) { Tags = [new(MemberTag, member)] });
+        meter = new Meter(
+            new MeterOptions(MeterName)
+            {
+                Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))],
+            }
+        );
         flush = meter.CreateHistogram(
             "loom.log.flush.duration",
             "s",

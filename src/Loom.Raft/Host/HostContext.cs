@@ -22,7 +22,7 @@ internal sealed class HostContext
         Turn = new LoopTurn(Wake, Inbox);
         Writes = new CallerEntrance(Wake, Inbox);
         Reads = new CallerEntrance(Wake, Inbox);
-        Metrics = new RaftMetrics(settings.Options.Name);
+        Metrics = new RaftMetrics(settings.Options.Name, settings.Options.DataDirectory);
     }
 
     public HostSettings Settings { get; }

@@ -12,6 +12,7 @@ internal static class DemoWorker
 {
     public const string Queue = "tasks";
     public const int Steps = 3;
+    private const int MaxTries = 50;
 
     /// <summary>Shorter than the default of 8 s, so that the shortest demo shows a takeover.</summary>
     public static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(3);
@@ -42,22 +43,42 @@ internal static class DemoWorker
             {
                 await Task.Delay(StepTime);
                 byte[] key = Bytes($"steps/{job.Id}/{step}");
-                await job.HeartbeatAsync(Bytes($"{step}"), t => t.Put(key, Bytes(worker)));
+                await InsistAsync(() => job.HeartbeatAsync(Bytes($"{step}"), t => t.Put(key, Bytes(worker))));
             }
 
             string cluster = Encoding.UTF8.GetString(job.Payload.Span);
-            await job.CompleteAsync(t =>
-                t.Put(
-                        Bytes("tasks/" + job.Id),
-                        DemoDocuments.Task(job.Id, cluster, "COMPLETE", worker, job.Info.Attempts)
-                    )
-                    .Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared))
+            await InsistAsync(() =>
+                job.CompleteAsync(t =>
+                    t.Put(
+                            Bytes("tasks/" + job.Id),
+                            DemoDocuments.Task(job.Id, cluster, "COMPLETE", worker, job.Info.Attempts)
+                        )
+                        .Put(Bytes("nodes/" + job.Id), DemoDocuments.Node(job.Id, cluster, "ACTIVE", Random.Shared))
+                )
             );
         }
         catch (FenceLostException)
         {
-            await store.PutAsync(Bytes($"refused/{job.Id}/{job.Token.Revision}"), Bytes(worker));
+            await InsistAsync(() => store.PutAsync(Bytes($"refused/{job.Id}/{job.Token.Revision}"), Bytes(worker)));
             throw;
+        }
+    }
+
+    /// <summary>A node that wakes up has no leader for a moment. Its writes are not applied then, and can be repeated.</summary>
+    private static async Task InsistAsync<T>(Func<ValueTask<T>> write)
+    {
+        for (int tries = 1; ; tries++)
+        {
+            try
+            {
+                await write();
+                return;
+            }
+            catch (LoomException fault)
+                when (fault is { Outcome: Raft.WriteOutcome.NotApplied } and not FenceLostException && tries < MaxTries)
+            {
+                await Task.Delay(100);
+            }
         }
     }
 

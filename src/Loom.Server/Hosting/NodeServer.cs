@@ -86,7 +86,7 @@ internal sealed class NodeServer : IAsyncDisposable
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromMilliseconds(1500));
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
         ILoomStore? store = null;
-        ApiSettings api = new(settings.Store.Name, settings.Store.ElectionTimeout, settings.Limits)
+        ApiSettings api = new(settings.Store.DataDirectory, settings.Store.ElectionTimeout, settings.Limits)
         {
             SignedTokens = settings.SignedTokens,
             ExtensiveMetrics = settings.ExtensiveMetrics,

@@ -12,6 +12,7 @@ internal sealed class StoreMetrics : IDisposable
 {
     public const string MeterName = "Loom.Store";
     public const string MemberTag = "loom.member";
+    public const string DirectoryTag = "loom.directory";
 
     /// <summary>One activity for each write, if there is a listener: <c>loom.write</c>.</summary>
     public static readonly ActivitySource Activities = new(MeterName);
@@ -44,9 +45,15 @@ internal sealed class StoreMetrics : IDisposable
     private readonly Counter<long> failed;
 
     /// <param name="member">The member's name.</param>
-    public StoreMetrics(string member)
+    /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
+    public StoreMetrics(string member, string directory)
     {
-        meter = new Meter(new MeterOptions(MeterName) { Tags = [new(MemberTag, member)] });
+        meter = new Meter(
+            new MeterOptions(MeterName)
+            {
+                Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))],
+            }
+        );
         write = meter.CreateHistogram(
             "loom.store.write.duration",
             "s",

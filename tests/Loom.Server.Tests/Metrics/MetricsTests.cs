@@ -70,7 +70,7 @@ internal sealed partial class MetricsTests
                 Task.FromResult<ILoomStore>(store),
                 new ServeSettings
                 {
-                    Store = new LoomOptions { Name = name },
+                    Store = new LoomOptions { Name = name, DataDirectory = directory },
                     ListenClientUrls = ["http://127.0.0.1:0"],
                     ExtensiveMetrics = true,
                 }
@@ -204,12 +204,28 @@ internal sealed partial class MetricsTests
     }
 
     [Test]
+    public async Task Two_stores_with_the_same_name_in_one_process_have_their_own_readings()
+    {
+        string root = Directory.CreateTempSubdirectory("loom-metrics-").FullName;
+        await using (LoomStore one = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "/1" }))
+        await using (LoomStore two = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "/2" }))
+        {
+            using MeterReadings readings = new(root + "/1");
+            PrometheusText text = new();
+            readings.Write(text);
+            Assert.That(text.ToString().Split('\n'), Has.One.EqualTo("# TYPE loom_raft_is_leader gauge"));
+        }
+
+        Directory.Delete(root, recursive: true);
+    }
+
+    [Test]
     public void An_instrument_with_too_many_series_gets_no_more_and_keeps_those_it_has()
     {
-        const string Member = "readings-series";
-        using Meter meter = new(new MeterOptions("Loom.Series") { Tags = [new("loom.member", Member)] });
+        const string Place = "/readings-series";
+        using Meter meter = new(new MeterOptions("Loom.Series") { Tags = [new("loom.directory", Place)] });
         Counter<long> counter = meter.CreateCounter<long>("loom.series");
-        using MeterReadings readings = new(Member);
+        using MeterReadings readings = new(Place);
         for (int round = 0; round < 2; round++)
         {
             for (int i = 0; i < 1000; i++)
