@@ -42,7 +42,7 @@ internal sealed class StoreConfigurationTests
                 .Put(B("config/Logging/Sinks/0"), B("file"))
                 .Put(B("config/Logging/Sinks/1"), B("console"))
         );
-        await UntilAsync(() => configuration["Logging:Sinks:1"] == "console");
+        await UntilAsync(() => configuration["Logging:Sinks:1"] == "console" && Volatile.Read(ref reloads) > 0);
         Assert.That((configuration["Logging:Level"], reloads), Is.EqualTo(((string?)null, 1)));
         Assert.That(
             configuration.GetSection("Logging:Sinks").GetChildren().Select(child => child.Value),
