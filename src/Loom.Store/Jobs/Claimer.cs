@@ -18,7 +18,7 @@ internal sealed class Claimer(WorkerParts worker)
             return null;
         }
 
-        RenewedLease lease = await worker.Leases.ForClaimAsync(token).ConfigureAwait(false);
+        RenewedLease lease = await worker.Lease.ForClaimAsync(token).ConfigureAwait(false);
         try
         {
             return await ClaimAsync(job, lease).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using Loom.Store.Locks;
+using Loom.Store.Typed;
 
 namespace Loom.Store.Jobs;
 
@@ -53,26 +54,7 @@ internal sealed class HeldJob : IAsyncDisposable
     public bool TriedToEnd { get; set; }
 
     public ValueTask<TransactionResult> CompleteAsync(Transaction own, CancellationToken token) =>
-        EndAsync(async () =>
-        {
-            JobRecord done = Record.Ended(JobState.Done, worker.Store.Time.GetUtcNow()) with
-            {
-                Claim = fence.Token.Revision.Number,
-            };
-            for (int tries = 1; ; tries++)
-            {
-                long keeper = await worker.Leases.ForDoneAsync(token).ConfigureAwait(false);
-                try
-                {
-                    return await FinishAsync(own, JobWrites.Finish(Keys, Id, done, keeper), token)
-                        .ConfigureAwait(false);
-                }
-                catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound && tries == 1)
-                {
-                    worker.Leases.Forget(keeper);
-                }
-            }
-        });
+        EndAsync(() => FinishAsync(own, token));
 
     public async ValueTask FailAsync(string error, bool retry, CancellationToken token)
     {
@@ -149,14 +131,12 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>A second try is refused by the fence if the first was applied. The job's record tells which it was.</summary>
-    private async ValueTask<TransactionResult> FinishAsync(Transaction own, Operation[] writes, CancellationToken token)
+    private async ValueTask<TransactionResult> FinishAsync(Transaction own, CancellationToken token)
     {
-        Transaction whole = own with { Success = [.. own.Success, .. writes] };
-
         // A failure branch that writes leaves the claim standing, so a second try could apply it twice.
         (TransactionResult? result, bool inDoubt) = Fence.Writes(own.Failure)
-            ? (await Fenced.TransactAsync(whole, token).ConfigureAwait(false), false)
-            : await Persistence.RunAsync(() => UnlessFencedAsync(whole, token), lease, token).ConfigureAwait(false);
+            ? (await TryFinishAsync(own, token).ConfigureAwait(false), false)
+            : await Persistence.RunAsync(() => TryFinishAsync(own, token), lease, token).ConfigureAwait(false);
         if (result is null)
         {
             return inDoubt ? await FindOwnAsync(token).ConfigureAwait(false) : throw FenceFaults.FenceLost(fence.Token);
@@ -209,12 +189,13 @@ internal sealed class HeldJob : IAsyncDisposable
 
     private async ValueTask<bool> TryLeaveAsync(Operation[] writes)
     {
-        Transaction leave = new([fence.Stands], writes, []);
         try
         {
-            await Persistence
-                .RunAsync(() => worker.Store.TransactAsync(leave, null, lease.Lost), lease, lease.Lost)
-                .ConfigureAwait(false);
+            await LeaveAsync(writes, lease.Lost).ConfigureAwait(false);
+            return true;
+        }
+        catch (FenceLostException)
+        {
             return true;
         }
         catch (Exception fault) when (fault is LoomException or OperationCanceledException or ObjectDisposedException)
@@ -223,11 +204,29 @@ internal sealed class HeldJob : IAsyncDisposable
         }
     }
 
-    private async ValueTask<TransactionResult?> UnlessFencedAsync(Transaction transaction, CancellationToken token)
+    /// <summary>Null: the fence has refused it.</summary>
+    private async ValueTask<TransactionResult?> TryFinishAsync(Transaction own, CancellationToken token)
     {
+        JobRecord done = Record.Ended(JobState.Done, Store.Time.GetUtcNow()) with
+        {
+            Claim = fence.Token.Revision.Number,
+        };
+        Transaction Whole(long keeper) =>
+            own with
+            {
+                Success = [.. own.Success, .. JobWrites.Finish(Keys, Id, done, keeper)],
+            };
         try
         {
-            return await Fenced.TransactAsync(transaction, token).ConfigureAwait(false);
+            return await SharedLeases
+                .Of(Store)
+                .WriteAsync(
+                    Keys.Ended.Text(""),
+                    worker.Options.KeepDone,
+                    keeper => Fenced.TransactAsync(Whole(keeper), token),
+                    token
+                )
+                .ConfigureAwait(false);
         }
         catch (FenceLostException)
         {

@@ -31,7 +31,7 @@ public sealed class JobWorker : IAsyncDisposable
             queue.Keys,
             options,
             new QueueView(store, queue),
-            new WorkerLeases(store, options),
+            new WorkerLease(store, options),
             options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
         );
         claimer = new Claimer(Parts);
@@ -73,7 +73,7 @@ public sealed class JobWorker : IAsyncDisposable
     {
         await stop.CancelAsync().ConfigureAwait(false);
         await background.ConfigureAwait(false);
-        await Parts.Leases.DisposeAsync().ConfigureAwait(false);
+        await Parts.Lease.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>One caller at a time waits for the view, so that a change wakes one and not all.</summary>

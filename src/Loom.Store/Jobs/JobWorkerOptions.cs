@@ -21,7 +21,7 @@ public sealed class JobWorkerOptions
     public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// How long the store remembers a job that is done, and so its <see cref="JobOptions.Key"/>. It may take a tenth
+    /// How long the store remembers a job that is done, and so its <see cref="JobOptions.Key"/>. It may take 2 % and 3 s
     /// longer. Default 1 hour; at least 1 minute.
     /// </summary>
     public TimeSpan KeepDone { get; set; } = TimeSpan.FromHours(1);

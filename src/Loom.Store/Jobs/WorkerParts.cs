@@ -8,6 +8,6 @@ internal sealed record WorkerParts(
     JobKeys Keys,
     JobWorkerOptions Options,
     QueueView View,
-    WorkerLeases Leases,
+    WorkerLease Lease,
     ILogger Log
 );
