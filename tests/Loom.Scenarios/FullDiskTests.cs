@@ -251,7 +251,7 @@ public sealed class FullDiskTests
         await JudgeAsync(cluster, load);
     }
 
-    /// <summary>Nobody else can lead, and from the third start on this member has no space for its own vote.</summary>
+    /// <summary>No other member can lead, and from the third start on this member has no space for its own vote.</summary>
     [Test]
     public async Task A_lone_member_comes_up_on_its_full_disk_again_and_again([Values] bool hasCheckpoint)
     {

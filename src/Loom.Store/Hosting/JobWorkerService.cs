@@ -19,15 +19,17 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
             {
                 await jobs.RunAsync(HandleAsync, options, stoppingToken).ConfigureAwait(false);
             }
-            catch (LoomException fault)
-            {
-                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(fault, jobs.Name);
-                await Task.Delay(RestartDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
             catch (ObjectDisposedException)
             {
                 // The store is closed for good.
                 return;
+            }
+#pragma warning disable CA1031 // Whatever ends the worker must not end the host.
+            catch (Exception fault)
+#pragma warning restore CA1031
+            {
+                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(fault, jobs.Name);
+                await Task.Delay(RestartDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

@@ -150,7 +150,7 @@ public sealed class StartCounterTests
             }
             catch (SimulatedCrashException)
             {
-                // This start has greeted nobody.
+                // This start has greeted no other member.
             }
             (isPowerCut ? disk.PowerCut : (Action)disk.Kill)();
         }

@@ -1,5 +1,8 @@
 using Loom.Raft;
+using Loom.Store.Hosting;
 using Loom.TestSupport;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 using static Loom.Store.Tests.Jobs.JobTesting;
 
@@ -91,6 +94,83 @@ internal sealed class JobAnswerTests
         Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])[first]));
         Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])[second]));
         Assert.That(kept.Lost.IsCancellationRequested, Is.False);
+    }
+
+    /// <summary>J3. The worker's other job shows that the lease was given up: nothing else cancels its token.</summary>
+    [Test]
+    public async Task A_worker_that_can_neither_find_a_claim_nor_give_it_back_gives_up_its_lease(
+        [Values] bool atTheClaim
+    )
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        await using JobWorker worker = jobs.OpenWorker(Patient);
+        await jobs.EnqueueAsync(default);
+        await using JobClaim other = await worker.NextAsync();
+        string id = await jobs.EnqueueAsync(default);
+        Func<bool, RaftException?> refuse = _ => new RaftException(RaftErrorCode.Stopped, "refused");
+        Task<JobClaim>? waiting = null;
+        if (atTheClaim)
+        {
+            node.LostAnswer = () =>
+            {
+                node.Fault = refuse;
+                return Once()();
+            };
+            waiting = worker.NextAsync();
+        }
+        else
+        {
+            JobClaim job = await worker.NextAsync();
+            node.Fault = refuse;
+            await job.DisposeAsync();
+        }
+
+        await CancelledAsync(other.Lost);
+        (node.Fault, node.LostAnswer) = (null, null);
+        Assert.That(
+            (await jobs.InfoAsync(id)).State,
+            Is.EqualTo(JobState.Running),
+            "the claim stands without a holder"
+        );
+        await jobs.EnqueueAsync(default);
+        await (waiting ?? worker.NextAsync());
+        await UntilAsync(async () => (await jobs.IdsAsync(JobState.Running)).Length == 1, "the old lease is revoked");
+    }
+
+    [Test]
+    public async Task An_unexpected_fault_of_a_worker_does_not_end_its_host()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        FailingOnce logs = new();
+        using JobWorkerService<JobSampleTests.Exporter> service = new(
+            new LoomJobs(store, "q"),
+            null!,
+            new JobWorkerOptions { LoggerFactory = logs }
+        );
+        await service.StartAsync(default);
+        await UntilAsync(
+            () => Task.FromResult(logs.Calls > 1 || service.ExecuteTask!.IsCompleted),
+            "the fault is logged"
+        );
+        await service.StopAsync(default);
+        Assert.That(service.ExecuteTask!.Exception, Is.Null);
+    }
+
+    private sealed class FailingOnce : ILoggerFactory
+    {
+        private int calls;
+
+        public int Calls => Volatile.Read(ref calls);
+
+        public ILogger CreateLogger(string categoryName) =>
+            Interlocked.Increment(ref calls) == 1
+                ? throw new InvalidOperationException("unexpected")
+                : NullLogger.Instance;
+
+        public void AddProvider(ILoggerProvider provider) { }
+
+        public void Dispose() { }
     }
 
     private static Func<RaftException?> Once()
