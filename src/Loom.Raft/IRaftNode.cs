@@ -66,4 +66,7 @@ public interface IRaftNode : IAsyncDisposable
 
     /// <summary>The configuration in force here.</summary>
     Configuration Configuration { get; }
+
+    /// <summary>Asks the members for facts that are not in the log, and answers them.</summary>
+    MemberQuestions Questions { get; }
 }

@@ -145,6 +145,9 @@ public sealed class RaftNode : IRaftNode
     public Configuration Configuration => host.Board.Configuration;
 
     /// <inheritdoc/>
+    public MemberQuestions Questions => host.Questions;
+
+    /// <inheritdoc/>
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         CancellationToken cancellationToken = default

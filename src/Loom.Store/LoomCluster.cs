@@ -25,6 +25,17 @@ public sealed class LoomCluster
     /// <summary>The members as this replica knows them, sorted by id.</summary>
     public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
 
+    /// <summary>Asks the members for facts that are not in the store, such as their disks, and answers them.</summary>
+    /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
+    public MemberQuestions Questions
+    {
+        get
+        {
+            access.RequireRoot();
+            return access.Replica.Questions;
+        }
+    }
+
     /// <summary>
     /// Makes a place for a new member, and returns it. Then start the member with an empty data directory,
     /// <see cref="LoomOptions.JoinOnly"/>, and a list that holds itself and an address of the cluster. It copies the

@@ -13,10 +13,13 @@ public sealed class ArchitectureTests
     private const string Host = "Host";
     private const string Transport = "Transport";
 
+    /// <summary>Stands beside the replica, which never calls it: the simulator does not run it.</summary>
+    private const string Questions = "Questions";
+
     /// <summary>What is banned (a type, or type::member), why, and the folders that may.</summary>
     private static readonly (string Banned, string Why, string[] Allowed)[] Rules =
     [
-        ("System.Threading.Tasks.Task::Run", "the pool belongs to the host application (N1)", [Facade]),
+        ("System.Threading.Tasks.Task::Run", "the pool belongs to the host application (N1)", [Facade, Questions]),
         ("System.Threading.Tasks.TaskFactory", "the pool belongs to the host application (N1)", []),
         ("System.Threading.ThreadPool", "the pool belongs to the host application (N1)", []),
         ("System.Threading.Tasks.Parallel", "threads belong to the host (T3)", []),
@@ -24,18 +27,18 @@ public sealed class ArchitectureTests
         (
             "System.Runtime.CompilerServices.AsyncTaskMethodBuilder",
             "nothing below the facade awaits (T2)",
-            [Facade, Host]
+            [Facade, Host, Questions]
         ),
         (
             "System.Runtime.CompilerServices.AsyncValueTaskMethodBuilder",
             "nothing below the facade awaits (T2)",
             [Facade]
         ),
-        ("System.Threading.Thread", "threads belong to host and transport (T3)", [Host, Transport]),
+        ("System.Threading.Thread", "threads belong to host and transport (T3)", [Host, Transport, Questions]),
         (
             "System.Threading.Monitor",
             "below the host there is one thread (T2)",
-            [Facade, Host, Transport, "Formation", "Snapshots", "Platform", "Shared"]
+            [Facade, Host, Transport, Questions, "Formation", "Snapshots", "Platform", "Shared"]
         ),
         ("System.Threading.Timer", "time is an input (T1)", []),
         ("System.Threading.PeriodicTimer", "time is an input (T1)", []),

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Model;
+using Loom.Raft.Questions;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
@@ -35,8 +36,16 @@ public sealed class ImmediateNode : IRaftNode
     {
         ArgumentNullException.ThrowIfNull(machine);
         this.machine = machine;
+        Questions = new MemberQuestions(
+            new Answerers(),
+            () => (Self, Configuration),
+            static (_, _, _) => Task.FromResult(Reply.None("is not connected"))
+        );
         index = machine.Open(default)?.At.Index ?? 0;
     }
+
+    /// <inheritdoc/>
+    public MemberQuestions Questions { get; }
 
     /// <summary>Called before each proposal (true) and barrier (false); what it returns is thrown.</summary>
     public Func<bool, RaftException?>? Fault { get; set; }

@@ -1,6 +1,7 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Proposals;
+using Loom.Raft.Questions;
 using Loom.Raft.Replica;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
@@ -23,6 +24,8 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     private readonly long closeLimit;
     private readonly MemberStart start;
     private readonly Thread loop;
+    private readonly Answerers answerers = new();
+    private readonly PeerQuestions peerQuestions;
 
     /// <summary>Null until the cluster has formed and this member has opened its state.</summary>
     private volatile RunningReplica? running;
@@ -48,9 +51,17 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             context.Metrics.Dispose();
             throw;
         }
+        peerQuestions = new PeerQuestions(() => start.Peers.Transport);
+        Questions = new MemberQuestions(
+            answerers,
+            () => (Board.Status.MemberId, Board.Configuration),
+            peerQuestions.AskAsync
+        );
     }
 
     public StatusBoard Board => start.Board;
+
+    public MemberQuestions Questions { get; }
 
     public WaitingCalls Calls { get; } = new();
 
@@ -132,6 +143,8 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     // A member that still opens its state has none to give.
     void IPeerEvents.Serve(BulkConnection connection) => running?.Snapshots.Serve(connection);
 
+    void IPeerEvents.Answer(BulkConnection connection) => answerers.Serve(connection);
+
     void IPeerEvents.Failed(Exception error) => Post(new HostFailed(error));
 
     /// <summary>
@@ -162,6 +175,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
             CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
         );
+        peerQuestions.Dispose();
         // Whatever the loop does: no other member shall take this one for alive, and its port is free for the next one.
         start.Peers.Transport.Dispose();
         Board.Publish(

@@ -3,10 +3,10 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The receiver's end of bulk lanes (S4: who needs a snapshot dials): one connection at a time, which another thread
-/// can end while it is being made or used.
+/// The dialling end of a lane for a snapshot (S4) or for questions: one connection at a time, which another thread can
+/// end while it is being made or used.
 /// </summary>
-internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?> find)
+internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?> find, LaneKind lane)
 {
     private readonly object gate = new();
     private Socket? current;
@@ -25,8 +25,12 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
         {
             long deadline = context.Now() + settings.HandshakeLimit;
             wire = PeerTls.Dial(socket, at, context.Tls, deadline, context.Now);
-            HelloAnswer answer = LaneHandshake.Ask(wire, context.Gate.Hello(id, LaneKind.Bulk), deadline, context.Now);
-            HelloAnswer outcome = context.Gate.Answered(id, answer);
+            HelloAnswer answer = LaneHandshake.Ask(wire, context.Gate.Hello(id, lane), deadline, context.Now);
+            // An older member knows no questions. That says nothing about its place in the cluster.
+            HelloAnswer outcome =
+                answer.Reason == LaneHandshake.UnknownLane(lane) && answer.Verdict == HelloVerdict.Unavailable
+                    ? answer
+                    : context.Gate.Answered(id, answer);
             if (outcome.Verdict != HelloVerdict.Accepted)
             {
                 throw new WireException(

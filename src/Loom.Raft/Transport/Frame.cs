@@ -9,6 +9,9 @@ internal enum LaneKind : byte
     Control = 1,
     Forward = 2,
     Bulk = 3,
+
+    /// <summary>Dialled only while there are questions, and used like a bulk lane. Older members refuse it.</summary>
+    Questions = 4,
 }
 
 /// <summary>What a frame's body is. Values are on the wire: never renumber.</summary>
@@ -42,6 +45,10 @@ internal enum FrameKind : byte
     SnapshotChunk = 12,
     SnapshotEnd = 13,
     SnapshotDone = 14,
+
+    // Of the lane for questions (Questions/Question, Reply).
+    Question = 15,
+    Reply = 16,
 }
 
 /// <summary>A peer sent bytes that no correct peer sends: the connection is closed, nothing else happens.</summary>

@@ -11,6 +11,9 @@ internal static class LaneHandshake
 {
     public static ReadOnlySpan<byte> Magic => "LOOMPEER"u8;
 
+    /// <summary>Why a lane is refused. Older members say the same words.</summary>
+    public static string UnknownLane(LaneKind lane) => $"lane {(byte)lane} is not known here";
+
     /// <summary>Dialling side.</summary>
     public static HelloAnswer Ask(LaneWire wire, PeerHello hello, long deadline, Func<long> now)
     {

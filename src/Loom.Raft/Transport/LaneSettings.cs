@@ -125,6 +125,9 @@ internal interface IPeerEvents
     /// </summary>
     void Serve(BulkConnection connection);
 
+    /// <summary>As <see cref="Serve"/>, for a peer that has questions.</summary>
+    void Answer(BulkConnection connection);
+
     /// <summary>A thread of the transport failed for a reason of ours, not the network's.</summary>
     void Failed(Exception error);
 }

@@ -12,11 +12,14 @@ namespace Loom.Raft.Transport;
 /// </summary>
 internal sealed class Peer : IDisposable
 {
+    private const int MaxQuestionLanes = 8;
+
     private readonly TransportContext context;
     private readonly object gate = new();
     private readonly SendingLane control;
     private readonly SendingLane forward;
-    private readonly Socket?[] incoming = new Socket?[4];
+    private readonly Socket?[] incoming = new Socket?[3];
+    private readonly List<(LaneKind Lane, Socket Socket)> bulk = [];
     private readonly bool[] up = new bool[4];
     private readonly DelayLine? delay;
     private volatile PeerTarget target;
@@ -127,14 +130,20 @@ internal sealed class Peer : IDisposable
     }
 
     /// <summary>
-    /// The peer dialled a bulk lane. It fetches one snapshot at a time, so an older connection is a dead one.
+    /// The peer dialled a lane for a snapshot or for questions. It fetches one snapshot at a time, and has few lines for
+    /// questions. So when there is one too many, the oldest is a dead one.
     /// </summary>
-    public void AttachBulk(Socket socket)
+    public void AttachBulk(LaneKind lane, Socket socket)
     {
         lock (gate)
         {
-            PeerDial.HangUp(incoming[(int)LaneKind.Bulk]);
-            incoming[(int)LaneKind.Bulk] = socket;
+            bulk.Add((lane, socket));
+            if (bulk.Count(held => held.Lane == lane) > (lane == LaneKind.Bulk ? 1 : MaxQuestionLanes))
+            {
+                int oldest = bulk.FindIndex(held => held.Lane == lane);
+                PeerDial.HangUp(bulk[oldest].Socket);
+                bulk.RemoveAt(oldest);
+            }
             if (stopping)
             {
                 PeerDial.HangUp(socket);
@@ -146,10 +155,7 @@ internal sealed class Peer : IDisposable
     {
         lock (gate)
         {
-            if (ReferenceEquals(incoming[(int)LaneKind.Bulk], socket))
-            {
-                incoming[(int)LaneKind.Bulk] = null;
-            }
+            bulk.RemoveAll(held => ReferenceEquals(held.Socket, socket));
         }
     }
 
@@ -208,13 +214,7 @@ internal sealed class Peer : IDisposable
         PeerConnections seen = Look();
         control.Break(seen.Control);
         forward.Break(seen.Forward);
-        lock (gate)
-        {
-            foreach (Socket? socket in incoming)
-            {
-                PeerDial.HangUp(socket);
-            }
-        }
+        HangUpIncoming();
     }
 
     public void Dispose()
@@ -223,13 +223,7 @@ internal sealed class Peer : IDisposable
         control.Dispose();
         forward.Dispose();
         delay?.Dispose();
-        lock (gate)
-        {
-            foreach (Socket? socket in incoming)
-            {
-                PeerDial.HangUp(socket);
-            }
-        }
+        HangUpIncoming();
     }
 
     /// <summary>
@@ -239,6 +233,17 @@ internal sealed class Peer : IDisposable
     {
         control.Join(until);
         forward.Join(until);
+    }
+
+    private void HangUpIncoming()
+    {
+        lock (gate)
+        {
+            foreach (Socket? socket in incoming.Concat(bulk.Select(held => held.Socket)))
+            {
+                PeerDial.HangUp(socket);
+            }
+        }
     }
 
     private void Knock()

@@ -109,9 +109,9 @@ internal sealed class PeerListener : IDisposable
             {
                 return;
             }
-            if (lane == LaneKind.Bulk)
+            if (lane is LaneKind.Bulk or LaneKind.Questions)
             {
-                ServeBulk(wire!, peer);
+                ServeBulk(wire!, peer, lane);
             }
             else
             {
@@ -178,11 +178,11 @@ internal sealed class PeerListener : IDisposable
             return null;
         }
         bool news = false;
-        HelloAnswer answer = hello.Lane is LaneKind.Control or LaneKind.Forward or LaneKind.Bulk
+        HelloAnswer answer = Enum.IsDefined(hello.Lane)
             ? context.Gate.Judge(hello, out news)
             : new HelloAnswer(
                 HelloVerdict.Unavailable,
-                $"lane {(byte)hello.Lane} is not known here",
+                LaneHandshake.UnknownLane(hello.Lane),
                 PeerHello.Untold(hello.Lane)
             );
         Peer? peer = find(hello.From);
@@ -212,7 +212,9 @@ internal sealed class PeerListener : IDisposable
         // more.
         wire.EndHandshake(
             context.Settings.HandshakeLimit,
-            hello.Lane == LaneKind.Bulk ? context.Settings.BulkSilenceLimit : context.Settings.SilenceLimit
+            hello.Lane is LaneKind.Bulk or LaneKind.Questions
+                ? context.Settings.BulkSilenceLimit
+                : context.Settings.SilenceLimit
         );
         _ = pending.Remove(node);
         return (peer!, hello.Lane);
@@ -266,16 +268,24 @@ internal sealed class PeerListener : IDisposable
     }
 
     /// <summary>
-    /// This thread is the transfer's for as long as it takes (N1): the owner reads the state and sends on it.
+    /// This thread is the transfer's for as long as it takes (N1): the owner sends a snapshot on it, or
+    /// answers questions.
     /// </summary>
-    private void ServeBulk(LaneWire wire, Peer peer)
+    private void ServeBulk(LaneWire wire, Peer peer, LaneKind lane)
     {
         Socket socket = wire.Socket;
-        peer.AttachBulk(socket);
+        peer.AttachBulk(lane, socket);
         try
         {
             using BulkConnection connection = new(wire, peer.Target.Id, context.Settings.BulkSilenceLimit);
-            context.Events.Serve(connection);
+            if (lane == LaneKind.Bulk)
+            {
+                context.Events.Serve(connection);
+            }
+            else
+            {
+                context.Events.Answer(connection);
+            }
         }
         finally
         {

@@ -30,7 +30,7 @@ internal sealed class PeerTransport : IDisposable
     )
     {
         this.context = context;
-        Bulk = new BulkDialler(context, Find);
+        Bulk = new BulkDialler(context, Find, LaneKind.Bulk);
         this.testDelays = testDelays;
         nextSeed = seed;
         foreach (string url in targets.SelectMany(t => t.AllUrls))
@@ -57,6 +57,9 @@ internal sealed class PeerTransport : IDisposable
 
     /// <summary>Dials the member that gives a snapshot.</summary>
     public BulkDialler Bulk { get; }
+
+    /// <summary>For one line of questions. The caller ends its connections.</summary>
+    public BulkDialler NewQuestionDialler() => new(context, Find, LaneKind.Questions);
 
     public void Start()
     {

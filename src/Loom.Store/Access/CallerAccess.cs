@@ -187,6 +187,12 @@ internal sealed class CallerAccess
     public async ValueTask RequireRootAsync(CancellationToken cancellationToken)
     {
         await WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
+        RequireRoot();
+    }
+
+    /// <inheritdoc cref="RequireRootAsync"/>
+    public void RequireRoot()
+    {
         if (identity is not null && Replica.Machine.IsAwaited)
         {
             throw Refusals.ToException(LoomErrorCode.StateAwaited);

@@ -77,6 +77,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public HashQueue Hashes { get; }
 
+    public MemberQuestions Questions => node.Questions;
+
     /// <summary>Renewals of leases by all callers, on their way to the log.</summary>
     public LeaseRenewals Renewals { get; private set; }
 

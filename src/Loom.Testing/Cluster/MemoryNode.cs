@@ -2,6 +2,7 @@ using Loom.Raft;
 using Loom.Raft.Host;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
+using Loom.Raft.Questions;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
 using Loom.Store.Commands;
@@ -16,6 +17,8 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Lock 
     public bool CutsDuringNextWrite { get; set; }
 
     public Configuration Configuration => member.Board.Configuration;
+
+    public MemberQuestions Questions => field ??= new(member.Answerers, () => (member.Id, Configuration), AskPeerAsync);
 
     public RaftNodeStatus Status
     {
@@ -117,6 +120,18 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Lock 
             loop.Network.Deaf = default;
             loop.Network.Cut(member.Id);
             loop.Settle(afterFault: true);
+        }
+    }
+
+    private Task<Reply> AskPeerAsync(MemberId peer, Question question, CancellationToken cancellationToken)
+    {
+        lock (gate)
+        {
+            return loop.Network.IsUp(member.Id, peer)
+                ? loop
+                    .Network.Members.Single(other => other.Id == peer)
+                    .Answerers.ReplyAsync(question, cancellationToken)
+                : Task.FromResult(Reply.None("is not connected"));
         }
     }
 

@@ -3,6 +3,7 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Host;
 using Loom.Raft.Log;
 using Loom.Raft.Proposals;
+using Loom.Raft.Questions;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
 using Loom.Store.Apply;
@@ -67,6 +68,8 @@ internal sealed class SteppedMember
     }
 
     public MemberDisk Disk { get; }
+
+    public Answerers Answerers { get; } = new();
 
     public MemberId Id => Disk.Member.Id;
 

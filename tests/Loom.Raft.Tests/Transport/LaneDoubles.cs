@@ -66,6 +66,8 @@ internal sealed class LaneEvents : IPeerEvents
 
     public void Serve(BulkConnection connection) => OnServe(connection);
 
+    public void Answer(BulkConnection connection) => OnServe(connection);
+
     public void Failed(Exception error) => failure = error;
 }
 
