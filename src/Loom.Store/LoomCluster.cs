@@ -110,6 +110,11 @@ public sealed class LoomCluster
             await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
         }
 
+        string caller =
+            access.Trusts ? "The application"
+            : access.NameIn(access.Auth.State) is { } user ? $"The user {user}"
+            : "A caller without a name";
+        access.Replica.Events?.ChangeAsked(caller, change);
         return await access.Replica.ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
     }
 
@@ -129,6 +134,30 @@ public sealed class LoomCluster
         {
             throw Faults.Translate(refused, isWrite: true, CancellationToken.None);
         }
+    }
+
+    /// <summary>
+    /// The notable events of all members, the oldest first: elections, lost members, snapshots, alarms, starts, stops,
+    /// warnings and errors. Each member keeps up to 1,000, also over a restart. The call needs no quorum. The events of a
+    /// member that does not answer within two seconds are missing. A store of Loom.Testing has no events.
+    /// </summary>
+    /// <param name="since">Earlier events are left out. Each member compares it with its own clock.</param>
+    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
+    public async Task<IReadOnlyList<LoomEvent>> EventsAsync(
+        DateTimeOffset since,
+        CancellationToken cancellationToken = default
+    )
+    {
+        access.ThrowIfClosed();
+        if (!access.Trusts)
+        {
+            await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return access.Replica.Events is { } events
+            ? await events.Cluster.GatherAsync(since, cancellationToken).ConfigureAwait(false)
+            : [];
     }
 
     /// <summary>An id that no member ever had.</summary>

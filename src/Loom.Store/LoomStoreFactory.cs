@@ -4,6 +4,7 @@ using Loom.Shared;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
+using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Records;
@@ -41,11 +42,17 @@ internal static class LoomStoreFactory
             );
         }
 
+        EventJournal journal = EventKeeper.Begin();
+        copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
         LoomStateMachine machine = new(new KeyIndex(), Records(copy));
         RaftNode? node = null;
+        EventKeeper? events = null;
         try
         {
             node = await RaftNode.OpenAsync(copy.ToRaft(), machine, cancellationToken).ConfigureAwait(false);
+
+            // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
+            events = new EventKeeper(journal, node, copy);
             await WaitUntilReplayedAsync(node, cancellationToken).ConfigureAwait(false);
             if (copy.InitialCluster.Count <= 1 && node.Configuration.Members.Count <= 1)
             {
@@ -64,10 +71,18 @@ internal static class LoomStoreFactory
                 copy,
                 () => Posix.FreeBytes(copy.DataDirectory),
                 metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
-            );
+            )
+            {
+                Events = events,
+            };
         }
         catch (Exception exception)
         {
+            if (events is not null)
+            {
+                await events.DisposeAsync().ConfigureAwait(false);
+            }
+
             if (node is not null)
             {
                 await node.DisposeAsync().ConfigureAwait(false);

@@ -50,6 +50,7 @@ internal static class ApiServices
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
         services.AddSingleton<AuthService>();
+        services.AddSingleton<EventsService>();
         services.AddSingleton<ClusterStatusService>();
         services.AddSingleton<GrpcHealthService>();
         services.AddSingleton(new ReflectionServiceImpl(GrpcServices.All));
@@ -73,6 +74,7 @@ internal static class ApiServices
         routes.MapGrpcService<MaintenanceService>();
         routes.MapGrpcService<ClusterService>();
         routes.MapGrpcService<AuthService>();
+        routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<ClusterStatusService>();
         routes.MapGrpcService<GrpcHealthService>();
         routes.MapGrpcService<ReflectionServiceImpl>();

@@ -21,6 +21,7 @@ internal static class GrpcServices
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
         Wire.Auth.Descriptor,
+        Protos.Events.Descriptor,
         Protos.Cluster.Descriptor,
         Health.Protos.Health.Descriptor,
         ServerReflection.Descriptor,

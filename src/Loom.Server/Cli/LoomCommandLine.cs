@@ -89,6 +89,7 @@ internal static class LoomCommandLine
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),
                     AutopilotCommand.Create(common),
+                    EventsCommand.Create(common),
                     BackupCommand.Create(common),
                     RestoreCommand.Create(common),
                     VerifyCommand.Create(common),

@@ -2,6 +2,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
+using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.State;
@@ -79,6 +80,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public MemberQuestions Questions => node.Questions;
 
+    /// <summary>The journal of events, which closes with the replica. Null: nothing is on a disk.</summary>
+    public EventKeeper? Events { get; init; }
+
     /// <summary>Renewals of leases by all callers, on their way to the log.</summary>
     public LeaseRenewals Renewals { get; private set; }
 
@@ -131,6 +135,11 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         if (Interlocked.Exchange(ref disposed, 1) != 0 || isLent)
         {
             return;
+        }
+
+        if (Events is not null)
+        {
+            await Events.DisposeAsync().ConfigureAwait(false);
         }
 
         await trimming.DisposeAsync().ConfigureAwait(false);

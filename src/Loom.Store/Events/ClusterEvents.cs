@@ -1,0 +1,76 @@
+using System.Buffers.Binary;
+using Loom.Raft;
+
+namespace Loom.Store.Events;
+
+/// <summary>
+/// Asks the other members for their events, and answers them. The question is a time, and the answer a row of slots:
+/// 512,000 bytes at most. A later version may add bytes behind the time.
+/// </summary>
+internal sealed class ClusterEvents : IDisposable
+{
+    private const string Topic = "loom.events";
+
+    // A member that hangs must not hold up the view of an incident for long.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private readonly EventJournal journal;
+    private readonly IRaftNode node;
+    private readonly LoomOptions options;
+    private readonly IDisposable answering;
+
+    public ClusterEvents(EventJournal journal, IRaftNode node, LoomOptions options)
+    {
+        (this.journal, this.node, this.options) = (journal, node, options);
+        answering = node.Questions.Answer(Topic, (question, _) => new(Answer(question.Span)));
+    }
+
+    /// <summary>The events of this member and of those that answer, the oldest first.</summary>
+    public async Task<IReadOnlyList<LoomEvent>> GatherAsync(DateTimeOffset since, CancellationToken cancellationToken)
+    {
+        byte[] question = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(question, since.UtcTicks);
+        MemberId self = node.Status.MemberId;
+        IReadOnlyList<Member> members = node.Configuration.Members;
+        MemberAnswer[] answers = await Task.WhenAll(
+                members
+                    .Where(member => member.Id != self)
+                    .Select(member => node.Questions.AskAsync(member.Id, Topic, question, Patience, cancellationToken))
+            )
+            .ConfigureAwait(false);
+
+        // A member that waits to be let in is in no configuration yet, and its events say why.
+        Member? here = members.FirstOrDefault(member => member.Id == self);
+        IEnumerable<LoomEvent> own = journal
+            .Since(since)
+            .Select(kept =>
+                Show(kept, here?.Name ?? options.Name, here?.Datacenter ?? options.Datacenter ?? options.Name)
+            );
+        IEnumerable<LoomEvent> others =
+            from answer in answers
+            where answer.Problem is null
+            from kept in KeptEvent.ReadAll(answer.Bytes.Span).OfType<KeptEvent>()
+            select Show(kept, answer.Member.Name, answer.Member.Datacenter);
+        return [.. own.Concat(others).OrderBy(shown => shown.Time)];
+    }
+
+    public void Dispose() => answering.Dispose();
+
+    private static LoomEvent Show(KeptEvent kept, string member, string datacenter) =>
+        new(kept.Time, member, datacenter, kept.Level, kept.Id.Id, kept.Id.Name ?? "", kept.Text);
+
+    private byte[] Answer(ReadOnlySpan<byte> question)
+    {
+        _ = BinaryPrimitives.TryReadInt64LittleEndian(question, out long ticks);
+        List<KeptEvent> events = journal.Since(
+            new DateTimeOffset(Math.Clamp(ticks, 0, DateTimeOffset.MaxValue.UtcTicks), TimeSpan.Zero)
+        );
+        byte[] slots = new byte[events.Count * KeptEvent.SlotBytes];
+        for (int i = 0; i < events.Count; i++)
+        {
+            events[i].Write(slots.AsSpan(i * KeptEvent.SlotBytes, KeptEvent.SlotBytes));
+        }
+
+        return slots;
+    }
+}

@@ -1,0 +1,150 @@
+using Loom.Raft;
+using Loom.Store.Model;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Loom.Store.Events;
+
+/// <summary>
+/// Keeps the journal of an open member: looks at its status, and saves new events. It has a thread of its own, so a
+/// disk that hangs holds up nothing else. Made once the directory is locked, and disposed of before the lock ends.
+/// </summary>
+internal sealed class EventKeeper : IAsyncDisposable
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    // How long closing waits for the last write. After that the member closes without it.
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    private readonly EventJournal journal;
+    private readonly IRaftNode node;
+    private readonly JournalFile file;
+    private readonly ILogger log;
+    private readonly StatusChanges changes;
+    private readonly TaskCompletionSource stopping = new();
+    private readonly Task running;
+    private volatile bool isAbandoned;
+    private bool hasComplained;
+
+    public EventKeeper(EventJournal journal, IRaftNode node, LoomOptions options)
+    {
+        (this.journal, this.node) = (journal, node);
+        file = new JournalFile(options.DataDirectory);
+        log = LogOf(journal);
+        changes = new StatusChanges(log);
+        Cluster = new ClusterEvents(journal, node, options);
+        Restore();
+        changes.Look(node.Status, node.Configuration);
+        Save();
+        running = Task.Factory.StartNew(
+            Run,
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously,
+            TaskScheduler.Default
+        );
+    }
+
+    /// <summary>The events of all members.</summary>
+    public ClusterEvents Cluster { get; }
+
+    /// <summary>The journal of a member that begins to open. It stays in memory until the member is open.</summary>
+    public static EventJournal Begin()
+    {
+        EventJournal journal = new(TimeProvider.System);
+        LogOf(journal).LogInformation(JournalEvents.MemberStarted, "This member starts");
+        return journal;
+    }
+
+    /// <summary>The replicated log does not say who asked for a change of members, so the journal does.</summary>
+    public void ChangeAsked(string caller, MembershipChange change)
+    {
+        string steps = string.Join(", ", change.Steps.Select(step => $"{step.Kind} {step.Id}".ToLowerInvariant()));
+        log.LogInformation(
+            JournalEvents.MemberChangeAsked,
+            "{Caller} asks this member to change the members: {Steps}",
+            caller,
+            steps
+        );
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Cluster.Dispose();
+        stopping.TrySetResult();
+        await running.WaitAsync(Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        isAbandoned = true;
+    }
+
+    private static ILogger LogOf(EventJournal journal)
+    {
+        using JournalLog logs = new(journal, NullLoggerFactory.Instance);
+        return logs.CreateLogger("Loom.Store");
+    }
+
+    private void Restore()
+    {
+        KeptEvent?[] saved = [];
+        Try(() => saved = file.Read());
+        journal.Restore(saved);
+        KeptEvent[] before = [.. saved.OfType<KeptEvent>().OrderBy(kept => kept.Number)];
+        if (
+            before.LastOrDefault(kept => kept.Id == JournalEvents.MemberStarted || kept.Id == JournalEvents.MemberStops)
+                is { } last
+            && last.Id != JournalEvents.MemberStops
+        )
+        {
+            log.LogWarning(
+                JournalEvents.StopNotRecorded,
+                "The process before this one recorded no stop: it was killed, or its machine or disk failed"
+            );
+        }
+    }
+
+    private void Run()
+    {
+        using (file)
+        {
+            while (!stopping.Task.Wait(Pause))
+            {
+                changes.Look(node.Status, node.Configuration);
+                Save();
+            }
+
+            changes.Look(node.Status, node.Configuration);
+            log.LogInformation(JournalEvents.MemberStops, "This member stops");
+            Save();
+        }
+    }
+
+    /// <summary>What a failure leaves unsaved is tried again at the next look.</summary>
+    private void Save() =>
+        Try(() =>
+        {
+            // Once closing has given up on this thread, the directory may belong to another process.
+            foreach ((int slot, KeptEvent kept) in journal.Unsaved().TakeWhile(_ => !isAbandoned))
+            {
+                file.Write(slot, kept);
+                journal.Saved(slot, kept);
+            }
+        });
+
+    private void Try(Action use)
+    {
+        try
+        {
+            use();
+        }
+        catch (Exception fault) when (DiskFailure.Is(fault))
+        {
+            if (!hasComplained)
+            {
+                hasComplained = true;
+                log.LogWarning(
+                    JournalEvents.JournalNotKept,
+                    "The file of events cannot be used, so a restart may lose events: {Reason}",
+                    fault.Message
+                );
+            }
+        }
+    }
+}

@@ -1,0 +1,51 @@
+using Loom.Shared;
+using Microsoft.Win32.SafeHandles;
+
+namespace Loom.Store.Events;
+
+/// <summary>
+/// The file <c>events/journal</c>: slots that are overwritten in place, so it never needs space for a second copy.
+/// It is never flushed, because that would compete with the log. One thread at a time.
+/// </summary>
+/// <remarks>It has a folder of its own: a restore that is repeated removes folders, but no file that it does not know.</remarks>
+internal sealed class JournalFile(string dataDirectory) : IDisposable
+{
+    private readonly string folder = Path.GetFullPath(Path.Combine(dataDirectory, "events"));
+    private SafeFileHandle? file;
+
+    public KeptEvent?[] Read()
+    {
+        byte[] bytes = new byte[Math.Min(RandomAccess.GetLength(Open()), EventJournal.Slots * KeptEvent.SlotBytes)];
+        return KeptEvent.ReadAll(bytes.AsSpan(0, RandomAccess.Read(Open(), bytes, 0)));
+    }
+
+    public void Write(int slot, KeptEvent kept)
+    {
+        Span<byte> bytes = stackalloc byte[KeptEvent.SlotBytes];
+        kept.Write(bytes);
+        RandomAccess.Write(Open(), bytes, (long)slot * KeptEvent.SlotBytes);
+    }
+
+    public void Dispose() => file?.Dispose();
+
+    private SafeFileHandle Open()
+    {
+        if (file is null)
+        {
+            // A data directory that an operator has deleted must not come back.
+            if (Directory.Exists(Path.GetDirectoryName(folder)))
+            {
+                Posix.CreatePrivateDirectory(folder);
+            }
+
+            file = File.OpenHandle(
+                Path.Combine(folder, "journal"),
+                FileMode.OpenOrCreate,
+                FileAccess.ReadWrite,
+                FileShare.ReadWrite | FileShare.Delete
+            );
+        }
+
+        return file;
+    }
+}

@@ -1,0 +1,53 @@
+using Loom.Raft;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Events;
+
+/// <summary>
+/// The log of a member. Each line goes to the host's log, and from the level Information on also to the journal,
+/// whatever level the host has chosen. Locks and jobs log elsewhere: their lines name keys.
+/// </summary>
+internal sealed class JournalLog(EventJournal journal, ILoggerFactory host) : ILoggerFactory
+{
+    public ILogger CreateLogger(string categoryName) => new Logger(journal, host.CreateLogger(categoryName));
+
+    public void AddProvider(ILoggerProvider provider) => host.AddProvider(provider);
+
+    // The host owns its factory.
+    public void Dispose() { }
+
+    private sealed class Logger(EventJournal journal, ILogger host) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => host.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => IsNotable(logLevel) || host.IsEnabled(logLevel);
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
+        {
+            if (IsNotable(logLevel))
+            {
+                journal.Add(logLevel, eventId, formatter(state, exception) + Cause(exception));
+            }
+
+            host.Log(logLevel, eventId, state, exception, formatter);
+        }
+
+        private static bool IsNotable(LogLevel level) => level is >= LogLevel.Information and < LogLevel.None;
+
+        /// <summary>Only these messages are known to speak of files and members. Any other one might quote a key.</summary>
+        private static string Cause(Exception? exception) =>
+            exception switch
+            {
+                null => "",
+                IOException or UnauthorizedAccessException or RaftException => $" ({exception.Message})",
+                _ => $" ({exception.GetType().Name})",
+            };
+    }
+}

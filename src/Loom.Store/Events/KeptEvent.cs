@@ -1,0 +1,87 @@
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Unicode;
+using Loom.Shared;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Events;
+
+/// <summary>
+/// An event of this member, and its slot of 512 bytes (docs/data-files.md). The file and the answer to another member
+/// are both rows of such slots. Each has its own checksum, so damage costs one event.
+/// </summary>
+/// <param name="Number">Grows with each event, also over restarts. The clock may go back; this does not.</param>
+/// <param name="Time">By the clock of this member.</param>
+/// <param name="Level">How grave it is.</param>
+/// <param name="Id">With its name.</param>
+/// <param name="Text">One line.</param>
+internal sealed record KeptEvent(long Number, DateTimeOffset Time, LogLevel Level, EventId Id, string Text)
+{
+    public const int SlotBytes = 512;
+    private const int NameAt = 28;
+    private const int MaxNameBytes = 44;
+    private const int TextAt = NameAt + MaxNameBytes;
+    private const int MaxTextBytes = SlotBytes - TextAt;
+    private const byte Format = 1;
+
+    /// <summary>A text as a slot holds it. Peers choose parts of some texts, so no control character stays.</summary>
+    public static string Fit(string text)
+    {
+        const string More = " …";
+        if (Encoding.UTF8.GetByteCount(text) > MaxTextBytes)
+        {
+            Span<byte> room = stackalloc byte[MaxTextBytes - Encoding.UTF8.GetByteCount(More)];
+            _ = Utf8.FromUtf16(text, room, out int fitting, out _);
+            text = text[..fitting] + More;
+        }
+
+        return text.Any(char.IsControl) ? string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c)) : text;
+    }
+
+    /// <summary>Null: the slot is empty, damaged, or of another format.</summary>
+    public static KeptEvent? Read(ReadOnlySpan<byte> slot)
+    {
+        if (BinaryPrimitives.ReadUInt32LittleEndian(slot) != Crc32C.Continue(0, slot[4..]) || slot[4] != Format)
+        {
+            return null;
+        }
+
+        long ticks = BinaryPrimitives.ReadInt64LittleEndian(slot[16..]);
+        return ticks < 0 || ticks > DateTimeOffset.MaxValue.UtcTicks
+            ? null
+            : new KeptEvent(
+                BinaryPrimitives.ReadInt64LittleEndian(slot[8..]),
+                new DateTimeOffset(ticks, TimeSpan.Zero),
+                (LogLevel)slot[5],
+                new EventId(BinaryPrimitives.ReadInt32LittleEndian(slot[24..]), TextIn(slot[NameAt..TextAt])),
+                Fit(TextIn(slot[TextAt..]))
+            );
+    }
+
+    /// <summary>One element for each whole slot.</summary>
+    public static KeptEvent?[] ReadAll(ReadOnlySpan<byte> slots)
+    {
+        KeptEvent?[] events = new KeptEvent?[slots.Length / SlotBytes];
+        for (int i = 0; i < events.Length; i++)
+        {
+            events[i] = Read(slots.Slice(i * SlotBytes, SlotBytes));
+        }
+
+        return events;
+    }
+
+    public void Write(Span<byte> slot)
+    {
+        slot.Clear();
+        slot[4] = Format;
+        slot[5] = (byte)Level;
+        BinaryPrimitives.WriteInt64LittleEndian(slot[8..], Number);
+        BinaryPrimitives.WriteInt64LittleEndian(slot[16..], Time.UtcTicks);
+        BinaryPrimitives.WriteInt32LittleEndian(slot[24..], Id.Id);
+        _ = Utf8.FromUtf16(Id.Name, slot[NameAt..TextAt], out _, out _);
+        _ = Utf8.FromUtf16(Text, slot[TextAt..], out _, out _);
+        BinaryPrimitives.WriteUInt32LittleEndian(slot, Crc32C.Continue(0, slot[4..]));
+    }
+
+    private static string TextIn(ReadOnlySpan<byte> field) => Encoding.UTF8.GetString(field.TrimEnd((byte)0));
+}

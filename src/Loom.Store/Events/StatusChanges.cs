@@ -1,0 +1,114 @@
+using Loom.Raft;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Events;
+
+/// <summary>
+/// Makes events of the differences between two looks at the status. The consensus core is pure and logs nothing, so
+/// this is where elections and lost members become events.
+/// </summary>
+internal sealed class StatusChanges(ILogger log)
+{
+    // Only a member that was connected can be lost: at a start none is connected yet.
+    private readonly Dictionary<MemberId, bool> connected = [];
+    private Configuration? members;
+    private long ledTerm;
+    private bool noQuorum;
+
+    public void Look(RaftNodeStatus status, Configuration configuration)
+    {
+        // Until its cluster has formed a member knows only the list of its settings.
+        if (status.ClusterId == 0)
+        {
+            return;
+        }
+
+        if (members is not null && !ReferenceEquals(members, configuration))
+        {
+            Compare(members, configuration);
+        }
+
+        members = configuration;
+        LookAtPeers(status, configuration);
+        LookAtLeader(status, configuration);
+    }
+
+    private static string Title(Member member) =>
+        member.Name.Length == 0 ? member.Id.ToString() : $"{member.Name} in {member.Datacenter}";
+
+    private static string RoleOf(Member member) => member.Role.ToString().ToLowerInvariant();
+
+    private void LookAtLeader(RaftNodeStatus status, Configuration configuration)
+    {
+        if (!status.Leader.IsNone && status.Term != ledTerm)
+        {
+            ledTerm = status.Term;
+            string leader = configuration.Find(status.Leader) is { } known ? Title(known) : status.Leader.ToString();
+            log.LogInformation(JournalEvents.LeaderElected, "{Leader} is the leader of term {Term}", leader, ledTerm);
+        }
+
+        if (status.NoQuorum && !noQuorum)
+        {
+            log.LogError(JournalEvents.QuorumLost, "This member hears no leader with a quorum, and takes no writes");
+        }
+        else if (!status.NoQuorum && noQuorum)
+        {
+            log.LogInformation(JournalEvents.QuorumBack, "This member hears a leader with a quorum again");
+        }
+
+        noQuorum = status.NoQuorum;
+    }
+
+    private void LookAtPeers(RaftNodeStatus status, Configuration configuration)
+    {
+        foreach (PeerStatus peer in status.Peers)
+        {
+            bool isKnown = connected.TryGetValue(peer.Id, out bool was);
+            if (was == peer.Connected || configuration.Find(peer.Id) is not { } member)
+            {
+                continue;
+            }
+
+            connected[peer.Id] = peer.Connected;
+            string title = Title(member);
+            if (was)
+            {
+                log.LogWarning(JournalEvents.MemberLost, "This member has lost its connection to {Member}", title);
+            }
+            else if (isKnown)
+            {
+                log.LogInformation(JournalEvents.MemberBack, "This member is connected to {Member} again", title);
+            }
+        }
+    }
+
+    private void Compare(Configuration before, Configuration now)
+    {
+        foreach (Member member in now.Members)
+        {
+            (string title, string role) = (Title(member), RoleOf(member));
+            if (before.Find(member.Id) is not { } was)
+            {
+                log.LogInformation(JournalEvents.MemberAdded, "{Member} is added with the role {Role}", title, role);
+            }
+            else if (was.Role != member.Role)
+            {
+                string old = RoleOf(was);
+                log.LogInformation(
+                    JournalEvents.RoleChanged,
+                    "The role of {Member} changes from {Old} to {Role}",
+                    title,
+                    old,
+                    role
+                );
+            }
+        }
+
+        foreach (Member member in before.Members.Where(member => now.Find(member.Id) is null))
+        {
+            connected.Remove(member.Id);
+            string title = Title(member);
+            log.LogInformation(JournalEvents.MemberRemoved, "{Member} is removed from the cluster", title);
+        }
+    }
+}

@@ -1,0 +1,109 @@
+using Loom.Raft;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Events;
+
+/// <summary>The events of real stores, none of which has a log.</summary>
+internal sealed class ClusterEventsTests
+{
+    private string root = "";
+
+    private string JournalPath => Path.Combine(root, "events", "journal");
+
+    [SetUp]
+    public void CreateRoot() => root = Directory.CreateTempSubdirectory("loom-events-").FullName;
+
+    [TearDown]
+    public void DeleteRoot() => Directory.Delete(root, recursive: true);
+
+    [Test]
+    public async Task Events_survive_a_restart_and_damage_costs_only_its_own_event()
+    {
+        await (await OpenAsync()).DisposeAsync();
+        byte[] bytes = await File.ReadAllBytesAsync(JournalPath);
+        bytes[100] ^= 1;
+        await File.WriteAllBytesAsync(JournalPath, bytes);
+
+        await using LoomStore store = await OpenAsync();
+        IReadOnlyList<LoomEvent> events = await store.Cluster.EventsAsync(default);
+
+        string[] names = [.. events.Select(e => e.Name)];
+        Assert.That(names, Does.Contain("ClusterFormed").And.Contain("LeaderElected").And.Not.Contain("StopNotRecorded"));
+        Assert.That(names.Count(name => name == "MemberStarted"), Is.EqualTo(1), "the first start was in the damaged slot");
+        Assert.That(await store.Cluster.EventsAsync(events[^1].Time.AddHours(1)), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_member_works_without_its_file_and_saves_its_events_when_it_can()
+    {
+        TestRun.RequireTime();
+        Directory.CreateDirectory(JournalPath);
+        await using (LoomStore store = await OpenAsync())
+        {
+            await store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+            await UntilAsync(store, e => e.Name == "JournalNotKept");
+            Directory.Delete(JournalPath);
+            await ThreeMembers.UntilAsync(() => File.Exists(JournalPath) && new FileInfo(JournalPath).Length >= 1024);
+        }
+
+        await using LoomStore again = await OpenAsync();
+        Assert.That((await again.Cluster.EventsAsync(default)).Count(e => e.Name == "MemberStarted"), Is.EqualTo(2));
+    }
+
+    [Test]
+    public async Task Only_root_reads_events()
+    {
+        TestRun.RequireTime();
+        await using LoomStore store = await OpenAsync();
+        await Users.EnableAsync(store);
+
+        Assert.That(await store.As(LoomIdentity.OfUser("root")).Cluster.EventsAsync(default), Is.Not.Empty);
+        Assert.That(
+            async () => await store.As(LoomIdentity.OfUser("ann")).Cluster.EventsAsync(default),
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
+        );
+    }
+
+    [Test]
+    public async Task One_member_tells_what_all_saw_of_a_loss_a_return_and_a_change_of_members()
+    {
+        TestRun.RequireTime();
+        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, _ => { });
+        await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m1", Datacenter: "dc1" });
+
+        // The journal of m1 must have seen m2 connected. Its next look comes with a change that it reports.
+        await ThreeMembers.UntilAsync(() => cluster[1].Status.Raft.Peers.All(peer => peer.Connected));
+        Member added = await cluster[0].Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", MemberRole.Learner);
+        await UntilAsync(cluster[0], e => e is { Name: "MemberAdded", Member: "m1" } && e.Text.Contains("m3 in dc3"));
+        await cluster[0].Cluster.RemoveAsync(added.Id.Value);
+        await UntilAsync(cluster[0], e => e is { Name: "MemberRemoved", Member: "m1" });
+        await UntilAsync(cluster[1], e => e is { Name: "MemberChangeAsked", Member: "m0" });
+
+        await cluster.StopAsync(2);
+        await UntilAsync(cluster[0], e => e is { Name: "MemberLost", Member: "m1" } && e.Text.Contains("m2 in dc2"));
+        Assert.That(await cluster[0].Cluster.EventsAsync(default), Has.None.Property("Member").EqualTo("m2"));
+
+        await cluster.StartAsync(2);
+        await UntilAsync(cluster[0], e => e is { Name: "MemberBack", Member: "m1" });
+        await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m2" });
+        Assert.That(await cluster[0].Cluster.EventsAsync(default), Is.Ordered.By("Time"));
+
+        await cluster.StopAsync(1);
+        await cluster.StopAsync(2);
+        await UntilAsync(cluster[0], e => e is { Name: "QuorumLost", Member: "m0" });
+    }
+
+    private static async Task UntilAsync(LoomStore store, Func<LoomEvent, bool> wanted)
+    {
+        using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
+        IReadOnlyList<LoomEvent> events;
+        while (!(events = await store.Cluster.EventsAsync(default)).Any(wanted))
+        {
+            Assert.That(limit.IsCancellationRequested, Is.False, string.Join('\n', events));
+            await Task.Delay(50);
+        }
+    }
+
+    private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
+}
