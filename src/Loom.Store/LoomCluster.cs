@@ -160,6 +160,23 @@ public sealed class LoomCluster
             : [];
     }
 
+    /// <summary>
+    /// Who changed what: one record for each committed change, in the order of the commits, from the audit feed of this
+    /// member. Where the member may lack changes, a record with <see cref="AuditRecord.IsGap"/> says so. To go on later,
+    /// on any member, pass the last <see cref="AuditRecord.Cursor"/> as <see cref="AuditQuery.After"/>.
+    /// </summary>
+    /// <param name="query">Default null: all that this member keeps.</param>
+    /// <param name="cancellationToken">Ends the reading.</param>
+    /// <exception cref="LoomException">
+    /// While reading. InvalidRequest: <see cref="LoomOptions.AuditRetentionBytes"/> is 0, or the cursor is not valid.
+    /// PermissionDenied: users are enabled, and the caller is not root, or no longer. NoQuorum: see
+    /// <see cref="AuditQuery.Local"/>. Stopped or Failed: go on at another member.
+    /// </exception>
+    public IAsyncEnumerable<AuditRecord> AuditAsync(
+        AuditQuery? query = null,
+        CancellationToken cancellationToken = default
+    ) => CallerAudit.ReadAsync(access, query ?? new AuditQuery(), cancellationToken);
+
     /// <summary>An id that no member ever had.</summary>
     public static MemberId NewId()
     {

@@ -2,6 +2,7 @@ using System.Numerics;
 using Loom.Raft;
 using Loom.Shared;
 using Loom.Store.Apply;
+using Loom.Store.Audit;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
 using Loom.Store.Events;
@@ -44,7 +45,7 @@ internal static class LoomStoreFactory
 
         EventJournal journal = EventKeeper.Begin();
         copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
-        LoomStateMachine machine = new(new KeyIndex(), Records(copy));
+        LoomStateMachine machine = new(new KeyIndex(), Records(copy)) { Audit = Audit(copy) };
         RaftNode? node = null;
         EventKeeper? events = null;
         try
@@ -87,6 +88,9 @@ internal static class LoomStoreFactory
             {
                 await node.DisposeAsync().ConfigureAwait(false);
             }
+
+            // A machine that did not open is not closed.
+            machine.Audit?.Files.Dispose();
 
             // The node has closed the machine, and with it the records, unless its applier hangs: then they stay.
             if (FileFailure(exception) is { } cause)
@@ -234,6 +238,11 @@ internal static class LoomStoreFactory
             log
         );
     }
+
+    private static AuditFeed? Audit(LoomOptions options) =>
+        options.AuditRetentionBytes == 0
+            ? null
+            : new AuditFeed(new AuditFiles(options.DataDirectory, options.AuditRetentionBytes), Log(options));
 
     private static ILogger Log(LoomOptions options) =>
         (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");

@@ -51,6 +51,7 @@ internal static class ApiServices
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
+        services.AddSingleton<AuditService>();
         services.AddSingleton<ClusterStatusService>();
         services.AddSingleton<GrpcHealthService>();
         services.AddSingleton(new ReflectionServiceImpl(GrpcServices.All));
@@ -75,6 +76,7 @@ internal static class ApiServices
         routes.MapGrpcService<ClusterService>();
         routes.MapGrpcService<AuthService>();
         routes.MapGrpcService<EventsService>();
+        routes.MapGrpcService<AuditService>();
         routes.MapGrpcService<ClusterStatusService>();
         routes.MapGrpcService<GrpcHealthService>();
         routes.MapGrpcService<ReflectionServiceImpl>();

@@ -22,6 +22,7 @@ internal static class GrpcServices
         Wire.Cluster.Descriptor,
         Wire.Auth.Descriptor,
         Protos.Events.Descriptor,
+        Protos.Audit.Descriptor,
         Protos.Cluster.Descriptor,
         Health.Protos.Health.Descriptor,
         ServerReflection.Descriptor,

@@ -194,6 +194,10 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         decision = new Decided { Verdict = ApplyVerdict.Applied };
         switch (entry.Kind)
         {
+            case EntryKind.Configuration when machine.ObservesMembers:
+                ApplyGathered();
+                machine.ObserveMembers(entry.Index, entry.ClusterTime, ConfigurationCodec.Decode(entry.Body.Span));
+                return;
             case EntryKind.NoOp or EntryKind.Configuration:
                 return;
             case EntryKind.OpenSession or EntryKind.Command:

@@ -29,6 +29,18 @@ public interface IReplicatedStateMachine
     /// </summary>
     void ApplyBatch(ReadOnlySpan<CommittedEntry> entries, Span<ApplyResult> results);
 
+    /// <summary>Whether <see cref="ObserveMembers"/> is called. Default false.</summary>
+    bool ObservesMembers => false;
+
+    /// <summary>
+    /// Tells of a committed configuration, in the order of the log, between two batches. A replay tells it again. It
+    /// must not change the state: members that do not observe must come to the same one.
+    /// </summary>
+    /// <param name="index">Index of its entry.</param>
+    /// <param name="clusterTime">Cluster time of its entry, ns.</param>
+    /// <param name="members">The configuration.</param>
+    void ObserveMembers(long index, long clusterTime, Configuration members) { }
+
     /// <summary>
     /// Asked on the applier's thread before entries are applied, with the payloads of all of them, repeats included:
     /// takes the space that applying them may need. False: there is none, for the reason given; nothing is applied, and

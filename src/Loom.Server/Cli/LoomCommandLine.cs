@@ -90,6 +90,7 @@ internal static class LoomCommandLine
                     PlanCommand.Create(common),
                     AutopilotCommand.Create(common),
                     EventsCommand.Create(common),
+                    AuditCommand.Create(common, context),
                     BackupCommand.Create(common),
                     RestoreCommand.Create(common),
                     VerifyCommand.Create(common),

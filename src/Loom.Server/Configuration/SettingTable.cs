@@ -35,6 +35,7 @@ internal static class SettingTable
         Setting.Of("grpc-keepalive-timeout", Duration, NodeOptionTable.KeepAliveTimeout),
         Setting.Of("quota-backend-bytes", Bytes, StoreOptionTable.QuotaBytes),
         Setting.Of("min-free-disk-bytes", Bytes, StoreOptionTable.MinFreeDiskBytes),
+        Setting.Of("audit-retention-bytes", Bytes, StoreOptionTable.AuditRetentionBytes),
         new(
             AutoCompactionText.Mode,
             Text,

@@ -50,6 +50,7 @@ internal static class StoreSettings
             SnapshotCount = sources.Number<long>("snapshot-count"),
             QuotaBytes = sources.Number<long>("quota-backend-bytes"),
             MinFreeDiskBytes = sources.Number<long>("min-free-disk-bytes"),
+            AuditRetentionBytes = sources.Number<long>("audit-retention-bytes"),
             AutoCompactionPeriod = compactionPeriod,
             AutoCompactionRevisions = compactionRevisions,
             WatchProgressInterval = WatchProgress(sources),

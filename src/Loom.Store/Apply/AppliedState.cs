@@ -46,6 +46,9 @@ internal sealed class AppliedState
     /// <summary>What the last entry changed.</summary>
     public WriteBatch Batch => staged.Batch;
 
+    /// <summary>What the last entry asked for. Null: its bytes are no command.</summary>
+    public Command? Command { get; private set; }
+
     /// <summary>Sums over the state (S5).</summary>
     public ContentSums Content => content.Sums;
 
@@ -102,10 +105,10 @@ internal sealed class AppliedState
 
     private Decision Decide(in CommittedEntry entry)
     {
-        Command command;
+        Command = null;
         try
         {
-            command = CommandReader.Decode(entry.Payload);
+            Command = CommandReader.Decode(entry.Payload);
         }
         catch (CommandFormatException exception) when (!exception.IsUnknownVersion)
         {
@@ -114,7 +117,7 @@ internal sealed class AppliedState
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
         }
 
-        return StoreMachine.Decide(command, staged, entry.WantsResult);
+        return StoreMachine.Decide(Command, staged, entry.WantsResult);
     }
 
     private void Install(long index)

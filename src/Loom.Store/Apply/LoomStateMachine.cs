@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Audit;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
@@ -99,6 +100,19 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// <summary>The tokens that this member knows.</summary>
     public AuthTokens Tokens { get; } = new();
 
+    /// <summary>Is told what each entry changed, and changes nothing itself. Null: this member keeps no audit feed.</summary>
+    public AuditFeed? Audit { get; init; }
+
+    /// <inheritdoc/>
+    public bool ObservesMembers => Audit is not null;
+
+    /// <summary>Returns when the batch that the applier has in hand is published.</summary>
+    public void AwaitBatch()
+    {
+        writer.Enter();
+        writer.Exit();
+    }
+
     /// <summary>
     /// Reads the leases as they are applied and published, under the applier's lock: any thread, and for a time that does
     /// not grow with them. The delegate must not keep the table; what the table gives may be read afterwards.
@@ -125,6 +139,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// <inheritdoc/>
     public StateCheckpoint? Open(StateOrigin origin)
     {
+        Audit?.Open(origin.ClusterId);
         StateHeader? kept = null;
         IndexRebuild? rebuilt = null;
         OpenedRecords opened = directory.Open(origin, stored =>
@@ -143,6 +158,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         // Gives back the space that the previous process had not given back yet. Otherwise only applying asks for it,
         // and where nothing is written, nothing is applied.
         Trimming.Step(TrimPerBatch);
+        Audit?.Jump(found.At.Index, GapReason.NotRecorded);
         return new StateCheckpoint(found.At, opened.PreviousIndex);
     }
 
@@ -160,16 +176,28 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             {
                 results[i] = applied.Apply(entries[i]);
                 Watches.Recent.Stage(applied.Batch.Span);
+                Audit?.Add(entries[i], applied.Command, applied.Batch);
                 foreach (TokenUse use in applied.Batch.Tokens)
                 {
                     Tokens.Add(use.Digest, use.Token, entries[i].ClusterTime);
                 }
             }
 
+            Audit?.Write();
             Publish();
             Tokens.Advance(entries[^1].ClusterTime);
             Trimming.Advance(entries[^1].ClusterTime);
             Trimming.Step(TrimPerBatch);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void ObserveMembers(long index, long clusterTime, Configuration members)
+    {
+        lock (writer)
+        {
+            Audit?.Add(index, clusterTime, Revision, AuditChange.Of(members), []);
+            Audit?.Write();
         }
     }
 
@@ -201,7 +229,15 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         lock (writer)
         {
             StateHeader header = applied.Header;
-            return Records.BeginCheckpoint(() => new StoredState(at, header.Encode()), completed);
+            Audit?.Reach(at.Index);
+            return Records.BeginCheckpoint(Stored, completed);
+
+            // On the thread of the checkpoint, before its file is written: no replay brings these entries again.
+            StoredState Stored()
+            {
+                Audit?.Flush();
+                return new StoredState(at, header.Encode());
+            }
         }
     }
 
@@ -255,6 +291,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         {
             Trimming.EndCaptures("the state that it captured was replaced by a newer one");
             Hold(new AppliedState(next));
+            Audit?.Jump(installation.At.Index, GapReason.Snapshot);
         }
 
         // A reader that is still in the old state finds it closed, and reads again in the new one.
@@ -281,7 +318,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             Waiters.Close();
             Watches.Close();
             Trimming.EndCaptures("this member closes");
-            if (!Records.Close())
+            bool isClosed = Records.Close();
+            Audit?.Files.Dispose();
+            if (!isClosed)
             {
                 throw new IOException(
                     "a thread of the record store hangs in the disk and may still write in its directory"

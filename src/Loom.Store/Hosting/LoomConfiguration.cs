@@ -57,6 +57,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(RaftOptionTable.SnapshotBytesPerSecond, (options, value) => options.SnapshotBytesPerSecond = value)
         .Add(StoreOptionTable.QuotaBytes, (options, value) => options.QuotaBytes = value)
         .Add(StoreOptionTable.MinFreeDiskBytes, (options, value) => options.MinFreeDiskBytes = value)
+        .Add(StoreOptionTable.AuditRetentionBytes, (options, value) => options.AuditRetentionBytes = value)
         .Add(StoreOptionTable.AutoCompactionPeriod, (options, value) => options.AutoCompactionPeriod = value)
         .Add(StoreOptionTable.AutoCompactionRevisions, (options, value) => options.AutoCompactionRevisions = value)
         .Add(StoreOptionTable.WatchProgressInterval, (options, value) => options.WatchProgressInterval = value)

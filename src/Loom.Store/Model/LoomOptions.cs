@@ -157,6 +157,13 @@ public sealed class LoomOptions
     public long MinFreeDiskBytes { get; set; } = StoreOptionTable.MinFreeDiskBytes.Default;
 
     /// <summary>
+    /// Bytes of the audit feed that this member keeps in its data directory; older records are deleted. A put takes 71
+    /// bytes, its key and its user's name. They do not count for <see cref="QuotaBytes"/>. 0: this member records
+    /// nothing. Default 0; 0, or at least 1 MiB (1048576).
+    /// </summary>
+    public long AuditRetentionBytes { get; set; }
+
+    /// <summary>
     /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never. Default
     /// 0; 0, or at least 1 s.
     /// </summary>
@@ -253,6 +260,7 @@ public sealed class LoomOptions
             .. StoreOptionTable.RecordIndexBytes.Faults(RecordIndexBytes),
             .. StoreOptionTable.QuotaBytes.Faults(QuotaBytes),
             .. StoreOptionTable.MinFreeDiskBytes.Faults(MinFreeDiskBytes),
+            .. StoreOptionTable.AuditRetentionBytes.Faults(AuditRetentionBytes),
             .. StoreOptionTable.AutoCompactionPeriod.Faults(AutoCompactionPeriod),
             .. StoreOptionTable.AutoCompactionRevisions.Faults(AutoCompactionRevisions),
             .. AutoCompactionPeriod != TimeSpan.Zero && AutoCompactionRevisions > 0

@@ -70,6 +70,18 @@ internal static class StoreOptionTable
             Least = 0,
         };
 
+    public static RangeOption<long> AuditRetentionBytes { get; } =
+        new(
+            nameof(AuditRetentionBytes),
+            0,
+            OptionText.Bytes,
+            "bytes of the audit feed that this member keeps; 0: it records nothing"
+        )
+        {
+            Least = 1 << 20,
+            MayBeZero = true,
+        };
+
     public static RangeOption<TimeSpan> AutoCompactionPeriod { get; } =
         new(
             nameof(AutoCompactionPeriod),

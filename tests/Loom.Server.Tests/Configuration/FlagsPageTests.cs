@@ -17,6 +17,7 @@ internal sealed class FlagsPageTests
         "datacenter",
         "placement-goal",
         "min-free-disk-bytes",
+        "audit-retention-bytes",
         "autopilot-patience",
         "preferred-datacenters",
     ];

@@ -1,0 +1,77 @@
+using System.Runtime.CompilerServices;
+using Loom.Store.Audit;
+
+namespace Loom.Store.Access;
+
+/// <summary>Gives a caller the audit feed for as long as the caller is root.</summary>
+internal static class CallerAudit
+{
+    // A reader that follows looks by itself, so the applier never has to wake one.
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    public static async IAsyncEnumerable<AuditRecord> ReadAsync(
+        CallerAccess access,
+        AuditQuery query,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
+    {
+        access.ThrowIfClosed();
+        if (!query.Local)
+        {
+            await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        await RequireAsync(access, cancellationToken).ConfigureAwait(false);
+        AuditFeed feed =
+            access.Replica.Machine.Audit
+            ?? throw new LoomException(
+                LoomErrorCode.InvalidRequest,
+                "LOOM1001: This member keeps no audit feed. Start it with --audit-retention-bytes (LoomOptions.AuditRetentionBytes). It records changes from then on."
+            );
+        AuditReader reader = new(feed, query);
+
+        // Under load the end of the files may move faster than the caller reads.
+        AuditPosition end = feed.Loss?.Through ?? feed.Files.Last;
+        do
+        {
+            List<AuditRecord> page = await Task.Run(reader.NextPage, cancellationToken).ConfigureAwait(false);
+
+            // After the read: a user who has lost the role sees no change that came later.
+            await RequireAsync(access, cancellationToken).ConfigureAwait(false);
+            foreach (AuditRecord record in page)
+            {
+                yield return record;
+            }
+
+            if (query.Follow && reader.IsAtEnd)
+            {
+                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+                ThrowIfFailed(access);
+            }
+        } while (query.Follow || (!reader.IsAtEnd && end.IsAfter(reader.Position)));
+    }
+
+    private static async ValueTask RequireAsync(CallerAccess access, CancellationToken cancellationToken)
+    {
+        access.Replica.ThrowIfClosed();
+
+        // The feed shows a batch just before its users and roles are published.
+        access.Replica.Machine.AwaitBatch();
+        await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+
+        // Throws on a member that has no state yet, or one that is known to be wrong.
+        _ = access.Replica.Machine.Serving;
+    }
+
+    /// <summary>A member that has failed applies nothing more. Its feed must not look like that of a quiet cluster.</summary>
+    private static void ThrowIfFailed(CallerAccess access)
+    {
+        if (access.Replica.Status.Raft.Failure is { } failure)
+        {
+            throw new LoomException(
+                LoomErrorCode.Failed,
+                $"LOOM1011: This member has failed: {failure.TrimEnd('.')}. Go on from the last cursor on another member."
+            );
+        }
+    }
+}

@@ -1,0 +1,121 @@
+using System.Globalization;
+using System.Text;
+using Loom.Raft;
+using Loom.Store.Commands;
+using Loom.Store.Rules;
+
+namespace Loom.Store.Audit;
+
+/// <summary>
+/// What the feed says of an entry, beside its keys. It follows from the entry and from what that changed, so every
+/// member says the same. Values, password hashes and tokens never get here.
+/// </summary>
+internal readonly record struct AuditChange(
+    string Operation,
+    AuditActor Actor,
+    string User,
+    (string Name, string Text)[] Details
+)
+{
+    /// <summary>Null: the command changed nothing, or it only keeps leases or tokens alive.</summary>
+    public static AuditChange? Of(Command command, WriteBatch batch)
+    {
+        bool changes =
+            !batch.Span.IsEmpty
+            || !batch.Leases.IsEmpty
+            || batch.Tokens.Count > 0
+            || batch is not { CompactTo: null, Alarms: null, Auth: null };
+        if (!changes || command is LeaseRenewCommand or TokenUseCommand)
+        {
+            return null;
+        }
+
+        (string operation, (string, string)[] details) = Describe(command, batch);
+        string user = command.Caller?.User ?? (command as AuthenticateCommand)?.User ?? "";
+        AuditActor actor =
+            user.Length > 0 ? AuditActor.User
+            : command.Caller is not null ? AuditActor.Anonymous
+            : command is LeaseExpireCommand or AlarmCommand { Raises: true, Alarm.IsAutomatic: true } ? AuditActor.Cluster
+            : AuditActor.Host;
+        return new AuditChange(operation, actor, user, details);
+    }
+
+    /// <summary>All members, and not the difference: a member that has restarted does not know those before.</summary>
+    public static AuditChange Of(Configuration members)
+    {
+        IEnumerable<string> all = members.Members.Select(member =>
+            $"{member.Name}@{member.Datacenter} {Lower(member.Role)} {member.Id} {string.Join(' ', member.PeerUrls)}"
+        );
+        (string, string)[] list = [("members", string.Join(", ", all)), ("feature_level", Number(members.FeatureLevel))];
+        return new AuditChange(
+            "members",
+            AuditActor.Unknown,
+            "",
+            members.IsJoint ? [.. list, ("old_voters", string.Join(',', members.OutgoingVoters))] : list
+        );
+    }
+
+    private static (string, (string, string)[]) Describe(Command command, WriteBatch batch) =>
+        command switch
+        {
+            PutCommand => ("put", []),
+            DeleteCommand => ("delete", []),
+            TransactionCommand => ("txn", []),
+            CompactCommand compact => ("compact", [("revision", Number(compact.Revision))]),
+            LeaseGrantCommand grant => ("lease-grant", [Leases(batch), ("seconds", Number(grant.Seconds))]),
+            LeaseRevokeCommand => ("lease-revoke", [Leases(batch)]),
+            LeaseExpireCommand => ("lease-expire", [Leases(batch)]),
+            AlarmCommand { Alarm: var alarm, Raises: var raises } => (
+                raises ? "alarm-raise" : "alarm-disarm",
+                [("alarm", Lower(alarm.Kind)), ("member", new MemberId(alarm.Member).ToString())]
+            ),
+            AuthSwitchCommand auth => (auth.Enables ? "auth-enable" : "auth-disable", []),
+            AuthenticateCommand => ("login", []),
+            UserAddCommand add => ("user-add", [("user", add.Name)]),
+            UserDeleteCommand delete => ("user-delete", [("user", delete.Name)]),
+            UserPasswordCommand password => ("user-password", [("user", password.Name)]),
+            UserRoleCommand role => (
+                role.Grants ? "user-grant-role" : "user-revoke-role",
+                [("user", role.User), ("role", role.Role)]
+            ),
+            RoleCommand role => (role.Adds ? "role-add" : "role-delete", [("role", role.Name)]),
+            RolePermissionCommand { Grants: true, Permission: var permission } grant => (
+                "role-grant-permission",
+                [("role", grant.Role), ("permission", Lower(permission.Kind)), .. Range(permission.Range)]
+            ),
+            RolePermissionCommand revoke => (
+                "role-revoke-permission",
+                [("role", revoke.Role), .. Range(revoke.Permission.Range)]
+            ),
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+
+    /// <summary>In hexadecimal, as etcdctl writes them.</summary>
+    private static (string, string) Leases(WriteBatch batch) =>
+        (
+            "lease",
+            string.Join(',', batch.Leases.ToArray().Select(one => one.Lease.Id.ToString("x", CultureInfo.InvariantCulture)))
+        );
+
+    private static (string, string)[] Range(KeyRange range) =>
+        range.IsSingle ? [("key", Text(range.Start))] : [("key", Text(range.Start)), ("end", Text(range.End))];
+
+    /// <summary>Other bytes than printable ASCII become \xNN, and so does the backslash.</summary>
+    private static string Text(ReadOnlyMemory<byte> key)
+    {
+        StringBuilder text = new();
+        foreach (byte b in key.Span)
+        {
+            _ =
+                b is >= 0x20 and < 0x7F and not (byte)'\\'
+                    ? text.Append((char)b)
+                    : text.Append(CultureInfo.InvariantCulture, $"\\x{b:x2}");
+        }
+
+        return text.ToString();
+    }
+
+    private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private static string Lower(Enum value) => value.ToString().ToLowerInvariant();
+}

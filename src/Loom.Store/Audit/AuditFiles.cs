@@ -1,0 +1,199 @@
+using Loom.Shared;
+using Loom.Store.Model;
+using Microsoft.Win32.SafeHandles;
+
+namespace Loom.Store.Audit;
+
+/// <summary>One file of the feed: the place of its first frame, and the bytes that a reader may read.</summary>
+internal readonly record struct AuditSegment(AuditPosition First, string Path, long Length);
+
+/// <summary>What a reader needs to know at one moment.</summary>
+/// <param name="Segment">The file to read.</param>
+/// <param name="IsOldest">Retention has taken all before it.</param>
+/// <param name="Next">The place at which the next file begins; null: this is the newest.</param>
+/// <param name="Last">The place of the last frame of the newest file.</param>
+internal readonly record struct SegmentView(AuditSegment Segment, bool IsOldest, AuditPosition? Next, AuditPosition Last);
+
+/// <summary>
+/// The files of the feed in <c>audit/</c>, each named by the cursor of its first frame. One thread appends. Any thread
+/// may flush, or ask where to read. Files of another cluster are left alone.
+/// </summary>
+internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : IDisposable
+{
+    private const string Extension = ".audit";
+    private const FileShare Sharing = FileShare.ReadWrite | FileShare.Delete;
+
+    private readonly string folder = Path.GetFullPath(Path.Combine(dataDirectory, "audit"));
+
+    // Retention takes one file at a time, so an eighth at most. The applier flushes a full file, so none is large.
+    private readonly long segmentBytes = Math.Min(retentionBytes / 8, 8 << 20);
+    private readonly Lock gate = new();
+    private readonly List<AuditSegment> segments = [];
+    private AuditPosition last = AuditPosition.Start;
+    private long totalBytes;
+    private bool mayContinue;
+    private volatile SafeFileHandle? newest;
+
+    public ulong Cluster { get; private set; }
+
+    /// <summary>The place of the last frame that was written.</summary>
+    public AuditPosition Last
+    {
+        get
+        {
+            lock (gate)
+            {
+                return last;
+            }
+        }
+    }
+
+    public static FileStream OpenToRead(string path) => new(path, FileMode.Open, FileAccess.Read, Sharing, 64 << 10);
+
+    /// <summary>Finds the files and their end. Only the newest can be torn: each other one was flushed when it was full.</summary>
+    public void Open(ulong cluster)
+    {
+        List<AuditSegment> found =
+        [
+            .. from file in Directory.Exists(folder) ? new DirectoryInfo(folder).GetFiles("*" + Extension) : []
+            let named = AuditPosition.Parse(file.Name[..^Extension.Length])
+            where named?.Cluster == cluster
+            orderby named!.Value.At.Index, named.Value.At.Part
+            select new AuditSegment(named!.Value.At, file.FullName, file.Length),
+        ];
+        AuditPosition end = AuditPosition.Start;
+        while (found.Count > 0)
+        {
+            (long length, end) = Scan(found[^1].Path);
+            if (length > 0)
+            {
+                // What follows a bad frame is not cut off: if it is damage, an operator may still want those bytes.
+                mayContinue = length == found[^1].Length;
+                found[^1] = found[^1] with { Length = length };
+                break;
+            }
+
+            File.Delete(found[^1].Path);
+            found.RemoveAt(found.Count - 1);
+        }
+
+        lock (gate)
+        {
+            segments.Clear();
+            segments.AddRange(found);
+            (Cluster, last, totalBytes) = (cluster, end, found.Sum(segment => segment.Length));
+        }
+
+        // A process that was killed has left bytes that the next flush must cover.
+        Dispose();
+        newest = found.Count == 0 ? null : File.OpenHandle(found[^1].Path, FileMode.Open, FileAccess.Write, Sharing);
+    }
+
+    /// <summary>Writes frames, without a flush. If it throws, readers see none of them.</summary>
+    public void Append(FrameBuffer frames, AuditPosition end)
+    {
+        if (mayContinue && segments[^1].Length < segmentBytes)
+        {
+            RandomAccess.Write(newest!, frames.Span, segments[^1].Length);
+        }
+        else
+        {
+            Begin(frames);
+        }
+
+        lock (gate)
+        {
+            segments[^1] = segments[^1] with { Length = segments[^1].Length + frames.Length };
+            (last, totalBytes) = (end, totalBytes + frames.Length);
+        }
+    }
+
+    /// <summary>Deletes the oldest files that exceed the retention.</summary>
+    public void Trim()
+    {
+        while (totalBytes > retentionBytes && segments.Count > 1)
+        {
+            AuditSegment oldest = segments[0];
+            lock (gate)
+            {
+                segments.RemoveAt(0);
+                totalBytes -= oldest.Length;
+            }
+
+            File.Delete(oldest.Path);
+        }
+    }
+
+    /// <summary>Makes all durable that was appended before.</summary>
+    public void Flush()
+    {
+        try
+        {
+            if (newest is { } file)
+            {
+                Posix.FlushData(folder, file);
+            }
+        }
+        catch (ObjectDisposedException)
+        {
+            // That file became full meanwhile, and was flushed before it was closed.
+        }
+    }
+
+    /// <summary>The last file that begins at a place or before it, else the oldest. Null: there is no file.</summary>
+    public SegmentView? Find(AuditPosition at)
+    {
+        lock (gate)
+        {
+            int i = Math.Max(0, segments.FindLastIndex(segment => !segment.First.IsAfter(at)));
+            return segments.Count == 0
+                ? null
+                : new SegmentView(segments[i], i == 0, i + 1 < segments.Count ? segments[i + 1].First : null, last);
+        }
+    }
+
+    public void Dispose() => newest?.Dispose();
+
+    private static (long Length, AuditPosition End) Scan(string path)
+    {
+        using FileStream file = OpenToRead(path);
+        (long length, AuditPosition end) = (0, AuditPosition.Start);
+        while (AuditFrame.Read(file) is { } frame && frame.At.IsAfter(end))
+        {
+            (length, end) = (length + frame.Length, frame.At);
+        }
+
+        return (length, end);
+    }
+
+    private void Begin(FrameBuffer frames)
+    {
+        Flush();
+        if (!Directory.Exists(folder) && Directory.Exists(dataDirectory))
+        {
+            Posix.CreatePrivateDirectory(folder);
+            Posix.FlushDirectory(dataDirectory);
+        }
+
+        string path = Path.Combine(folder, frames.First.Cursor(Cluster) + Extension);
+        SafeFileHandle file = File.OpenHandle(path, FileMode.Create, FileAccess.Write, Sharing);
+        try
+        {
+            RandomAccess.Write(file, frames.Span, 0);
+            Posix.FlushDirectory(folder);
+        }
+        catch (Exception fault) when (DiskFailure.Is(fault))
+        {
+            file.Dispose();
+            File.Delete(path);
+            throw;
+        }
+
+        Dispose();
+        (newest, mayContinue) = (file, true);
+        lock (gate)
+        {
+            segments.Add(new AuditSegment(frames.First, path, 0));
+        }
+    }
+}

@@ -1,0 +1,111 @@
+using System.Buffers.Binary;
+using System.Text;
+using Loom.Shared;
+
+namespace Loom.Store.Audit;
+
+/// <summary>
+/// A frame of a file of the feed, as it is read (docs/data-files.md). It holds a record, or it is a mark without one.
+/// Either says: the feed has no record between <see cref="Previous"/> and <see cref="At"/>. So whatever makes a
+/// frame go missing, the next one shows it.
+/// </summary>
+internal readonly struct AuditFrame(byte[] bytes)
+{
+    public const int HeaderBytes = 44;
+    public const byte Format = 1;
+
+    // More than the longest frame that is written: a length above it is damage.
+    private const int MaxBytes = 1 << 20;
+
+    public AuditPosition Previous => PositionAt(12);
+
+    public AuditPosition At => PositionAt(24);
+
+    public DateTimeOffset Time => new(Int64At(36), TimeSpan.Zero);
+
+    public bool IsMark => bytes.Length == HeaderBytes;
+
+    /// <summary>Why the frames before this one are missing, if the writer knew that they are.</summary>
+    public GapReason Reason => (GapReason)bytes[9];
+
+    public int Length => bytes.Length;
+
+    /// <summary>The next frame. Null: the file ends here, or the frame is torn or damaged.</summary>
+    public static AuditFrame? Read(Stream file)
+    {
+        Span<byte> head = stackalloc byte[8];
+        if (file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) < head.Length)
+        {
+            return null;
+        }
+
+        int length = BinaryPrimitives.ReadInt32LittleEndian(head[4..]);
+        if (length is < HeaderBytes or > MaxBytes)
+        {
+            return null;
+        }
+
+        byte[] bytes = new byte[length];
+        head.CopyTo(bytes);
+        Span<byte> rest = bytes.AsSpan(head.Length);
+        bool isWhole =
+            file.ReadAtLeast(rest, rest.Length, throwOnEndOfStream: false) == rest.Length
+            && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == Crc32C.Continue(0, bytes.AsSpan(4))
+            && bytes[8] == Format;
+        return isWhole ? new AuditFrame(bytes) : null;
+    }
+
+    /// <summary>The record of a frame that is no mark, with the keys that begin with a prefix.</summary>
+    public AuditRecord ToRecord(ulong cluster, ReadOnlySpan<byte> prefix)
+    {
+        int at = HeaderBytes + 16;
+        string operation = NextText(ref at);
+        string user = NextText(ref at);
+        Dictionary<string, string> details = [];
+        for (int left = bytes[at++]; left > 0; left--)
+        {
+            details[NextText(ref at)] = NextText(ref at);
+        }
+
+        List<ReadOnlyMemory<byte>> written = [],
+            deleted = [];
+        while (at < bytes.Length)
+        {
+            List<ReadOnlyMemory<byte>> keys = bytes[at++] == 0 ? written : deleted;
+            ReadOnlyMemory<byte> key = Next(ref at);
+            if (key.Span.StartsWith(prefix))
+            {
+                keys.Add(key);
+            }
+        }
+
+        AuditActor actor = (AuditActor)bytes[10];
+        return new AuditRecord
+        {
+            Cursor = At.Cursor(cluster),
+            Time = Time,
+            ClusterTime = TimeSpan.FromTicks(Int64At(HeaderBytes) / TimeSpan.NanosecondsPerTick),
+            Revision = new Revision(Int64At(HeaderBytes + 8)),
+            Actor = actor,
+            User = actor == AuditActor.User ? user : null,
+            Operation = operation,
+            Details = details,
+            Written = written,
+            Deleted = deleted,
+        };
+    }
+
+    private long Int64At(int at) => BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(at));
+
+    private AuditPosition PositionAt(int at) =>
+        new(Int64At(at), BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(at + 8)));
+
+    private string NextText(ref int at) => Encoding.UTF8.GetString(Next(ref at).Span);
+
+    private ReadOnlyMemory<byte> Next(ref int at)
+    {
+        int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(at));
+        at += 2 + length;
+        return bytes.AsMemory(at - length, length);
+    }
+}

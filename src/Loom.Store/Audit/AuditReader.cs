@@ -1,0 +1,186 @@
+using System.Text;
+
+namespace Loom.Store.Audit;
+
+/// <summary>
+/// Reads the feed page by page, and finds its gaps. It holds no file and no lock between two pages, so a slow reader
+/// holds up neither the applier nor retention.
+/// </summary>
+internal sealed class AuditReader
+{
+    private const int PageBytes = 256 << 10;
+
+    private readonly AuditFeed feed;
+    private readonly AuditQuery query;
+    private readonly byte[] prefix;
+    private readonly ulong cluster;
+    private List<AuditRecord> page = [];
+
+    // The file that is read, by the place of its first frame, and how far.
+    private AuditPosition segment;
+    private long offset;
+
+    /// <exception cref="LoomException">InvalidRequest: the query's cursor is none.</exception>
+    public AuditReader(AuditFeed feed, AuditQuery query)
+    {
+        (this.feed, this.query, cluster) = (feed, query, feed.Files.Cluster);
+        prefix = Encoding.UTF8.GetBytes(query.Prefix ?? "");
+        if (query.After is { Length: > 0 } cursor)
+        {
+            (ulong whose, AuditPosition at) =
+                AuditPosition.Parse(cursor)
+                ?? throw new LoomException(
+                    LoomErrorCode.InvalidRequest,
+                    "LOOM1001: The cursor is not valid. Pass the cursor of a record of the audit feed, unchanged."
+                );
+            if (whose == cluster)
+            {
+                Position = at;
+            }
+            else
+            {
+                AddGap(AuditPosition.Start, GapReason.OtherCluster, TimeProvider.System.GetUtcNow());
+            }
+        }
+
+        segment = Position;
+    }
+
+    /// <summary>All up to here is read, or was reported as a gap.</summary>
+    public AuditPosition Position { get; private set; } = AuditPosition.Start;
+
+    /// <summary>The last page ended where the feed ended at that time.</summary>
+    public bool IsAtEnd { get; private set; }
+
+    /// <summary>The next records that the query wants. It may be empty before the end.</summary>
+    /// <exception cref="LoomException">Failed: the system refuses to read a file. That is no gap.</exception>
+    public List<AuditRecord> NextPage()
+    {
+        // Before the files: if they tell of this loss by now, the reader passes it there.
+        AuditLoss? loss = feed.Loss;
+        IsAtEnd = feed.Files.Find(segment) is not { } view || Read(view);
+        if (IsAtEnd && loss is not null && loss.Through.IsAfter(Position))
+        {
+            AddGap(loss.Through, loss.Reason, TimeProvider.System.GetUtcNow());
+        }
+
+        (List<AuditRecord> read, page) = (page, []);
+        return read;
+    }
+
+    private static string Name(GapReason reason) =>
+        reason switch
+        {
+            GapReason.Snapshot => "snapshot",
+            GapReason.NotRecorded => "not-recorded",
+            GapReason.WriteFailed => "write-failed",
+            GapReason.Retention => "retention",
+            GapReason.OtherCluster => "other-cluster",
+            _ => "damage",
+        };
+
+    /// <summary>Returns whether the end of the feed is reached.</summary>
+    private bool Read(SegmentView view)
+    {
+        if (view.Segment.First != segment)
+        {
+            (segment, offset) = (view.Segment.First, 0);
+        }
+
+        bool isIntact = offset >= view.Segment.Length || ReadFrames(view);
+        if (isIntact && offset < view.Segment.Length)
+        {
+            return false;
+        }
+
+        if (view.Next is { } next)
+        {
+            // If frames were lost here, the first frame there shows it.
+            (segment, offset) = (next, 0);
+            return false;
+        }
+
+        if (!isIntact)
+        {
+            offset = view.Segment.Length;
+            if (view.Last.IsAfter(Position))
+            {
+                AddGap(view.Last, GapReason.Damage, TimeProvider.System.GetUtcNow());
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>False: the rest of the file cannot be used.</summary>
+    private bool ReadFrames(SegmentView view)
+    {
+        try
+        {
+            using FileStream file = AuditFiles.OpenToRead(view.Segment.Path);
+            file.Position = offset;
+            for (long end = Math.Min(view.Segment.Length, offset + PageBytes); offset < end; )
+            {
+                if (AuditFrame.Read(file) is not { } frame)
+                {
+                    return false;
+                }
+
+                Take(frame, view.IsOldest && offset == 0 ? GapReason.Retention : GapReason.Damage);
+                offset += frame.Length;
+            }
+
+            return true;
+        }
+        catch (IOException gone) when (gone is FileNotFoundException or DirectoryNotFoundException)
+        {
+            return false;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            throw new LoomException(
+                LoomErrorCode.Failed,
+                $"LOOM1011: The audit feed cannot be read here: {fault.Message} Try again, or ask another member."
+            );
+        }
+    }
+
+    private void Take(AuditFrame frame, GapReason otherwise)
+    {
+        if (!frame.At.IsAfter(Position))
+        {
+            return;
+        }
+
+        // What is missing before a frame is older than the frame.
+        bool isWanted = frame.Time >= query.Since;
+        if (isWanted && frame.Previous.IsAfter(Position))
+        {
+            AddGap(frame.Previous, frame.Reason == GapReason.None ? otherwise : frame.Reason, frame.Time);
+        }
+
+        Position = frame.At;
+        if (isWanted && !frame.IsMark && frame.ToRecord(cluster, prefix) is var record && Matches(record))
+        {
+            page.Add(record);
+        }
+    }
+
+    private bool Matches(AuditRecord record) =>
+        (query.User is null || record.User == query.User)
+        && (query.Prefix is null || record.Written.Count + record.Deleted.Count > 0);
+
+    private void AddGap(AuditPosition through, GapReason reason, DateTimeOffset time)
+    {
+        Position = through;
+        page.Add(
+            new AuditRecord
+            {
+                Cursor = through.Cursor(cluster),
+                Time = time,
+                Operation = AuditRecord.GapOperation,
+                Details = new Dictionary<string, string> { ["reason"] = Name(reason) },
+            }
+        );
+    }
+}

@@ -1,0 +1,25 @@
+using System.Text.Json.Serialization;
+
+namespace Loom.Store;
+
+/// <summary>Who made a change of the audit feed. Values are on disk: never renumber.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<AuditActor>))]
+public enum AuditActor : byte
+{
+    /// <summary>The replicated log does not say. That holds for changes of members, and for gaps.</summary>
+    Unknown = 0,
+
+    /// <summary>The user that <see cref="AuditRecord.User"/> names.</summary>
+    User = 1,
+
+    /// <summary>A caller without a name, while users were not enabled.</summary>
+    Anonymous = 2,
+
+    /// <summary>
+    /// The process of a member: the application that embeds the store, or a duty such as automatic compaction.
+    /// </summary>
+    Host = 3,
+
+    /// <summary>The cluster itself: it ended a lease whose time was over, or raised an alarm.</summary>
+    Cluster = 4,
+}

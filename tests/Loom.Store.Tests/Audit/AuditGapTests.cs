@@ -1,0 +1,148 @@
+using Loom.Store.Tests.Events;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Audit;
+
+/// <summary>A feed is whole, or it says where it is not: after restarts, damage, a failing disk and retention.</summary>
+internal sealed class AuditGapTests : AuditFixture
+{
+    [Test]
+    public async Task A_restart_leaves_no_gap_but_a_time_without_the_feed_does()
+    {
+        TestRun.RequireTime();
+        await WriteAsync("a");
+        await using (LoomStore store = await OpenAsync(checkpointAfter: 1))
+        {
+            // The checkpoint then lies behind the last record.
+            await PutAsync(store, "b");
+            await store.DeleteAsync(KeyRange.Prefix("nothing"));
+            await CheckpointAsync(store);
+        }
+
+        await WriteAsync("c");
+        await using (LoomStore off = await OpenAsync(retention: 0, checkpointAfter: 1))
+        {
+            await PutAsync(off, "unseen");
+            await CheckpointAsync(off);
+            AssertRefused(() => ReadAsync(off), LoomErrorCode.InvalidRequest);
+        }
+
+        await using LoomStore on = await OpenAsync();
+        await PutAsync(on, "d");
+        List<AuditRecord> records = await ReadAsync(on);
+
+        AssertLines(records, "Host put +a", "Host put +b", "Host put +c", "gap reason=not-recorded", "Host put +d");
+        AssertLines(await ReadAsync(on, new() { User = "no such user" }), "gap reason=not-recorded");
+        AssertLines(await ReadAsync(on, new() { After = records[3].Cursor }), "Host put +d");
+        Assert.That(
+            (await LinesAsync(on, new() { After = "1234-99999" }))[..2],
+            Is.EqualTo((string[])["gap reason=other-cluster", "Host put +a"])
+        );
+    }
+
+    /// <summary>As after a power cut: the state is older than the log, and the feed ends anywhere in between.</summary>
+    [TestCase(0.0)]
+    [TestCase(0.3)]
+    [TestCase(0.7)]
+    [TestCase(1.0)]
+    public async Task A_replay_fills_a_torn_feed_and_repeats_nothing(double kept)
+    {
+        TestRun.RequireTime();
+        List<AuditRecord> before;
+        await using (LoomStore store = await OpenAsync())
+        {
+            await PutAsync(store, [.. Enumerable.Range(0, 8).Select(i => i + new string('k', 30_000))]);
+            await store.DeleteAsync(KeyRange.All);
+            before = await ReadAsync(store);
+        }
+
+        Directory.Delete(Path.Combine(Root, "records"), recursive: true);
+        using (FileStream file = File.OpenWrite(Directory.GetFiles(Folder).Single()))
+        {
+            file.SetLength((long)(file.Length * kept));
+        }
+
+        await using LoomStore again = await OpenAsync();
+        List<AuditRecord> after = await ReadAsync(again);
+
+        Assert.That(after.Select(Whole), Is.EqualTo(before.Select(Whole)));
+        Assert.That(after[0].Time == before[0].Time, Is.EqualTo(kept > 0), "a record that was kept keeps its time");
+    }
+
+    [Test]
+    public async Task A_disk_that_refuses_the_feed_stops_no_write_and_leaves_a_gap()
+    {
+        TestRun.RequireTime();
+        await File.WriteAllTextAsync(Folder, "in the way");
+        await using (LoomStore store = await OpenAsync())
+        {
+            await PutAsync(store, "lost", "lost too");
+            AssertLines(await ReadAsync(store), "gap reason=write-failed");
+            Assert.That(await store.Cluster.EventsAsync(default), Has.Some.Property("Name").EqualTo("AuditNotWritten"));
+            File.Delete(Folder);
+            await PutAsync(store, "a");
+        }
+
+        await using LoomStore again = await OpenAsync();
+        AssertLines(await ReadAsync(again), "gap reason=write-failed", "Host put +a");
+    }
+
+    [Test]
+    public async Task Damage_is_a_gap_and_later_changes_are_recorded()
+    {
+        TestRun.RequireTime();
+        await using (LoomStore store = await OpenAsync(checkpointAfter: 1))
+        {
+            await PutAsync(store, "a", "damaged", "c");
+            await CheckpointAsync(store);
+            string path = Directory.GetFiles(Folder).Single();
+            int at = (await File.ReadAllBytesAsync(path)).AsSpan().IndexOf("damaged"u8);
+            using (FileStream file = new(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+            {
+                file.Position = at;
+                file.WriteByte(0);
+            }
+
+            AssertLines(await ReadAsync(store), "Host put +a", "gap reason=damage");
+        }
+
+        await using LoomStore again = await OpenAsync();
+        await PutAsync(again, "d");
+        AssertLines(await ReadAsync(again), "Host put +a", "gap reason=not-recorded", "Host put +d");
+    }
+
+    [Test]
+    public async Task Retention_bounds_the_files_and_tells_a_reader_that_it_has_overtaken()
+    {
+        TestRun.RequireTime();
+        await using LoomStore store = await OpenAsync(retention: 1 << 20);
+        await PutAsync(store, "first");
+        await using IAsyncEnumerator<AuditRecord> slow = store.Cluster.AuditAsync(new() { Follow = true }).GetAsyncEnumerator();
+        Assert.That(await NextLineAsync(slow), Is.EqualTo("Host put +first"));
+
+        await PutAsync(store, [.. Enumerable.Range(0, 60).Select(i => i + new string('k', 40_000))]);
+
+        Assert.That(new DirectoryInfo(Folder).GetFiles().Sum(file => file.Length), Is.InRange(700 << 10, 1 << 20));
+        Assert.That(await NextLineAsync(slow), Is.EqualTo("gap reason=retention"));
+        long[] kept = [.. (await ReadAsync(store, new() { After = slow.Current.Cursor })).Select(r => r.Revision.Number)];
+        Assert.That(kept, Has.Length.GreaterThan(15));
+        Assert.That(kept, Is.EqualTo(Enumerable.Range(63 - kept.Length, kept.Length)));
+    }
+
+    private static void AssertLines(List<AuditRecord> records, params string[] lines) =>
+        Assert.That(records.Select(Line), Is.EqualTo(lines));
+
+    /// <summary>Waits until no replay can bring the changes so far again.</summary>
+    private static Task CheckpointAsync(LoomStore store)
+    {
+        long applied = store.Status.Raft.AppliedIndex;
+        return ThreeMembers.UntilAsync(() => store.Status.Raft.CheckpointIndex >= applied);
+    }
+
+    private async Task WriteAsync(string key)
+    {
+        await using LoomStore store = await OpenAsync();
+        await PutAsync(store, key);
+    }
+}
