@@ -5,7 +5,6 @@ using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
-using Loom.Raft.Topology;
 using Loom.Raft.Transport;
 using Loom.Shared;
 using Microsoft.Extensions.Logging;
@@ -195,7 +194,6 @@ public sealed class RaftNode : IRaftNode
 
         // The change is judged by the members as this replica knows them, so it must know the newest.
         _ = await ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
-        JoiningProof.Require(Configuration, change, Status.MissingVoters);
         Call<bool> call = host.Calls.Changes.TryRent() ?? throw Overloaded();
         if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, Deadline(), call)), 0))
         {

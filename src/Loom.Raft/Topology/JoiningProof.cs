@@ -6,33 +6,29 @@ namespace Loom.Raft.Topology;
 /// </summary>
 internal static class JoiningProof
 {
+    /// <summary>Why less could be lost once the new members vote; null: as much may be lost, or none is added.</summary>
     /// <param name="current">The configuration in force.</param>
-    /// <param name="change">The change. One that is refused for another reason is not judged here.</param>
-    /// <param name="missing">Voters that cannot be counted on now.</param>
-    /// <exception cref="MembershipRefusedException">Less could be lost once they vote, and no reason is given.</exception>
-    public static void Require(Configuration current, MembershipChange change, IReadOnlyCollection<MemberId> missing)
+    /// <param name="wanted">The members after the change.</param>
+    /// <param name="missing">Members that cannot be counted on now.</param>
+    public static string? Loss(Configuration current, Configuration wanted, IReadOnlyCollection<MemberId> missing)
     {
         if (
-            !string.IsNullOrWhiteSpace(change.AcceptRisk)
-            || current.IsJoint
-            || !change.Steps.Any(step => step.Role == MemberRole.Joining && current.Find(step.Id) is null)
-            || new MembershipPlan(current, static _ => true).Apply(change).Wanted is not { } wanted
+            !wanted.Members.Any(member => member.Role == MemberRole.Joining && current.Find(member.Id) is null)
             || wanted.Members.Any(member => member is { Role: MemberRole.Joining, Datacenter.Length: 0 })
         )
         {
-            return;
+            return null;
         }
+
+        // A member that still joins gets its vote only when it is there.
+        MemberId[] away = [.. missing.Where(id => current.Find(id)?.Role == MemberRole.Voter)];
 
         // A risk that was accepted for a member that still joins is not asked about again.
         Configuration then = Voting(wanted);
-        ChangeProof proof = new(current, then, missing);
-        if (proof.ToleratesLess && new ChangeProof(Voting(current), then, missing).ToleratesLess)
-        {
-            throw new MembershipRefusedException(
-                MembershipRefusal.LessTolerance,
-                $"once the new member votes, less may be lost: {proof.Difference}; add it as a standby, or add several as learners and promote them in one step; or {ChangeProof.WayToAccept}"
-            );
-        }
+        ChangeProof proof = new(current, then, away);
+        return proof.ToleratesLess && new ChangeProof(Voting(current), then, away).ToleratesLess
+            ? $"once the new member votes, less may be lost: {proof.Difference}; add it as a standby, or add several as learners and promote them in one step; or {ChangeProof.WayToAccept}"
+            : null;
     }
 
     private static Configuration Voting(Configuration configuration) =>

@@ -23,9 +23,20 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
     /// <param name="acceptRisk">The caller's reason for it, or null.</param>
     public PlannedChange Prove(Configuration current, IReadOnlyCollection<MemberId> missing, string? acceptRisk)
     {
-        if (Wanted is null || Wanted.Voters.SequenceEqual(current.Voters))
+        if (Wanted is null)
         {
             return this;
+        }
+
+        string? later = JoiningProof.Loss(current, Wanted, missing);
+        if (later is not null && string.IsNullOrWhiteSpace(acceptRisk))
+        {
+            return Refused(MembershipRefusal.LessTolerance, later);
+        }
+
+        if (Wanted.Voters.SequenceEqual(current.Voters))
+        {
+            return later is null ? this : this with { AcceptedRisk = acceptRisk };
         }
 
 #if LOOM_MUTATIONS
@@ -39,7 +50,7 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
             ? Refused(proof.StopsWrites ? MembershipRefusal.NoQuorumLeft : MembershipRefusal.LessTolerance, reason)
             : this with
             {
-                AcceptedRisk = proof.ToleratesLess ? acceptRisk : null,
+                AcceptedRisk = proof.ToleratesLess || later is not null ? acceptRisk : null,
             };
     }
 }

@@ -28,8 +28,6 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
             );
         }
 
-        JoiningProof.Require(current, change, status.MissingVoters);
-
         // Of today's voters the leader knows more than a member that has lost its own connection.
         MemberId[] missing =
         [

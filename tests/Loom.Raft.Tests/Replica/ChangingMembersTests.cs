@@ -42,6 +42,37 @@ internal sealed class ChangingMembersTests
         Assert.That(cluster.Leader!.Replica.Core.Configuration.IsJoint, Is.False, "both may be switched off now");
     }
 
+    /// <summary>E7. Each of the two is harmless alone. Together they let the loss of one datacenter stop writes.</summary>
+    [Test]
+    public void Of_two_voters_that_are_added_at_once_the_leader_refuses_the_one_after_which_less_may_be_lost()
+    {
+        ReplicaCluster cluster = new(4);
+        ReplicaNode leader = cluster.WaitForLeader();
+        cluster.Settle(leader);
+        cluster.Lose = (_, to, _) => cluster.Nodes.All(node => node.Number != to);
+        ReplicaNode[] callers = [.. cluster.Nodes.Where(n => n != leader).Take(2)];
+        foreach (ReplicaNode caller in callers)
+        {
+            string name = $"new{caller.Number}";
+            MemberStep add = MemberStep.Add(
+                new MemberId(100 + caller.Id.Value),
+                name,
+                "dc0",
+                MemberRole.Joining,
+                [$"http://{name}:1"]
+            );
+            long deadline = cluster.Now + (10_000 * ReplicaCluster.Millisecond);
+            caller.Handle(new MembershipRequested(new MembershipRequest(new([add]), deadline, null)));
+        }
+
+        cluster.Until(() => callers.All(caller => caller.Changes.Count > 0));
+        Assert.That(
+            callers.Select(caller => caller.Changes[0].Outcome.Refusal),
+            Is.EquivalentTo((MembershipRefusal[])[0, MembershipRefusal.LessTolerance]),
+            $"{callers[0].Changes[0].Outcome}"
+        );
+    }
+
     private static void Remove(ReplicaCluster cluster, ReplicaNode caller, params ReplicaNode[] removed)
     {
         MembershipChange change = new([.. removed.Select(n => MemberStep.Remove(n.Id))]) { AcceptRisk = "a test" };

@@ -11,12 +11,14 @@ public sealed class JoiningProofTests
     [TestCase("east west south", "east east")]
     public void A_voter_after_whose_coming_less_may_be_lost_needs_a_reason(string voters, string added)
     {
-        MembershipRefusedException refused = Assert.Throws<MembershipRefusedException>(() =>
-            JoiningProof.Require(Cluster(voters), Add(added), [])
-        )!;
-        Assert.That(refused.Message, Does.Contain("datacenter east").And.Contain("--accept-risk"));
-        JoiningProof.Require(Cluster(voters), Add(added) with { AcceptRisk = "the next one follows" }, []);
-        JoiningProof.Require(Cluster(voters), Add(added, MemberRole.Learner), []);
+        PlannedChange refused = Prove(Cluster(voters), Add(added));
+        Assert.That(refused.Refusal, Is.EqualTo(MembershipRefusal.LessTolerance));
+        Assert.That(refused.Reason, Does.Contain("datacenter east").And.Contain("--accept-risk"));
+        Assert.That(
+            Prove(Cluster(voters), Add(added) with { AcceptRisk = "more follow" }).AcceptedRisk,
+            Is.EqualTo("more follow")
+        );
+        Assert.That(Prove(Cluster(voters), Add(added, MemberRole.Learner)).Wanted, Is.Not.Null);
     }
 
     [TestCase("east", "west")]
@@ -24,18 +26,33 @@ public sealed class JoiningProofTests
     [TestCase("east west south", "north")]
     [TestCase("east east east", "east")]
     public void Other_growth_needs_none(string voters, string added) =>
-        Assert.DoesNotThrow(() => JoiningProof.Require(Cluster(voters), Add(added), []));
+        Assert.That(Prove(Cluster(voters), Add(added)).Wanted, Is.Not.Null);
 
     [Test]
     public void The_successor_of_a_lost_voter_needs_none() =>
-        Assert.DoesNotThrow(() => JoiningProof.Require(Cluster("east west south"), Add("east"), [new MemberId(1)]));
+        Assert.That(Prove(Cluster("east west south"), Add("east"), new MemberId(1)).Wanted, Is.Not.Null);
 
     [Test]
     public void A_change_that_is_asked_for_again_is_not_judged_again()
     {
         Configuration added = new MembershipPlan(Cluster("east west south"), _ => true).Apply(Add("east")).Wanted!;
-        Assert.DoesNotThrow(() => JoiningProof.Require(added, Add("east"), []));
+        Assert.That(Prove(added, Add("east")).Wanted, Is.Not.Null);
     }
+
+    [Test]
+    public void A_dry_run_without_a_quorum_promises_nothing()
+    {
+        Configuration three = Cluster("east west south");
+        RaftNodeStatus heard = new();
+        Assert.That(MembershipPreview.Of(three, Add("north"), heard).Configuration.Members, Has.Count.EqualTo(4));
+        Assert.That(
+            () => MembershipPreview.Of(three, Add("north"), heard with { NoQuorum = true }),
+            Throws.InstanceOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.NoQuorum)
+        );
+    }
+
+    private static PlannedChange Prove(Configuration current, MembershipChange change, params MemberId[] missing) =>
+        new MembershipPlan(current, _ => true).Apply(change).Prove(current, missing, change.AcceptRisk);
 
     private static Configuration Cluster(string voters)
     {
