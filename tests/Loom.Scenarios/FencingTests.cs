@@ -21,6 +21,7 @@ public sealed class FencingTests
     [Test]
     public async Task A_holder_that_was_stopped_and_wakes_up_cannot_write()
     {
+        TestRun.RequireTime();
         const int Seconds = 5;
         await RunAsync(Seconds, isFenced: true, async scene =>
         {

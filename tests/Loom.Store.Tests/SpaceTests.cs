@@ -23,6 +23,7 @@ internal sealed class SpaceTests
     [Test]
     public async Task The_files_of_an_idle_store_shrink_after_a_compaction()
     {
+        TestRun.RequireTime();
         HashResult hash;
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {

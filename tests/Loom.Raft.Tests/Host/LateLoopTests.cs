@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Loom.Raft.Host;
 using Loom.Shared;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -15,6 +16,7 @@ public sealed class LateLoopTests
     [Test]
     public async Task A_member_whose_loop_hangs_leaves_its_port_at_once_and_its_directory_when_the_loop_ends()
     {
+        TestRun.RequireTime();
         await using RealCluster cluster = RealCluster.OfThree();
         using ManualResetEventSlim go = new(true);
         HostSettings settings = RaftNode.SettingsFor(cluster.Options("east"), 7) with

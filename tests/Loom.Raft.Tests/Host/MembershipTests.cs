@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -171,6 +172,7 @@ public sealed class MembershipTests
     [Test]
     public async Task A_member_that_was_removed_while_it_was_down_is_not_advised_to_recover()
     {
+        TestRun.RequireTime();
         await using RealCluster cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);

@@ -43,6 +43,7 @@ public sealed class SnapshotTransferTests
     [Test]
     public async Task What_was_installed_is_there_after_a_restart()
     {
+        TestRun.RequireTime();
         await using RealCluster cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);
@@ -84,6 +85,7 @@ public sealed class SnapshotTransferTests
     [Test]
     public async Task Closing_in_the_middle_of_a_transfer_is_quick_on_both_sides([Values] bool source)
     {
+        TestRun.RequireTime();
         if (!source)
         {
             TestRun.RequireTime();

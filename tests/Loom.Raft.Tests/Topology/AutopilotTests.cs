@@ -242,7 +242,7 @@ public sealed class AutopilotTests
     public void It_comes_to_rest_whatever_comes_and_goes([Values] bool leadersAreNew)
     {
         int changes = 0;
-        int seeds = TestRun.Samples(160);
+        int seeds = TestRun.IsThorough ? 160 : 16;
         for (int seed = 1; seed <= seeds; seed++)
         {
             Random random = new(seed);

@@ -98,11 +98,14 @@ internal sealed class ClusterAdviceTests
             Does.Contain("The cluster has not formed yet: waiting to hear")
                 .And.Contain("Outcome of this write: not applied")
         );
+        CommandRun status = await CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "status");
+        Assert.That(status.Output, Does.Contain("The cluster has not formed yet.").And.Not.Contain("loom recover"));
     }
 
     [Test]
     public async Task A_damaged_directory_of_a_single_member()
     {
+        TestRun.RequireTime();
         string directory = Directory.CreateTempSubdirectory("loom-advice-").FullName;
         try
         {

@@ -156,6 +156,7 @@ internal sealed partial class RecoverCommandTests
     [Test]
     public async Task An_old_copy_of_a_directory_does_not_prove_that_nothing_is_lost()
     {
+        TestRun.RequireTime();
         using ProcessCluster cluster = await StoppedAsync();
         string copy = Path.Combine(root, "copy");
         using (Process copying = Process.Start("cp", ["-r", cluster.DirectoryOf("east1"), copy]))
@@ -240,6 +241,7 @@ internal sealed partial class RecoverCommandTests
     [TestCase("/cluster")]
     public async Task A_recovery_that_is_killed_is_run_again(string moment)
     {
+        TestRun.RequireTime();
         const int Records = 1000;
         string data = Path.Combine(root, "old"),
             made = Path.Combine(root, "new");

@@ -289,6 +289,7 @@ internal sealed class RestoreCommandTests
     [Test]
     public async Task A_restore_that_is_killed_leaves_what_is_refused_or_free_never_a_part_of_the_state()
     {
+        TestRun.RequireTime();
         const int Keys = 3000;
         int kills = TestRun.IsThorough ? 12 : 4;
         string large = await BackupAsync(Keys, bytes: 8_000);

@@ -69,6 +69,7 @@ internal sealed class PythonClientTests
     [Test]
     public async Task Tooz_coordinates_over_etcd3()
     {
+        TestRun.RequireTime();
         string python = Interop.RequirePython("tooz.drivers.etcd3", "python3-tooz");
         await using ServedNode node = await ServedNode.StartAsync();
         Assert.That(Run(python, "tooz_etcd3.py", node.Endpoint), Does.EndWith("done\n"));

@@ -1,5 +1,6 @@
 using Loom.Server.Tests.Etcd;
 using Loom.Server.Tests.Hosting;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Clients;
 
@@ -13,6 +14,7 @@ internal sealed class PythonGatewayTests
     [Test]
     public async Task Python3_etcd3gw_cannot_tell_the_node_from_etcd()
     {
+        TestRun.RequireTime();
         string python = Interop.RequirePython("etcd3gw", "python3-etcd3gw");
         string script = Path.Combine(TestContext.CurrentContext.TestDirectory, "Clients/etcd3gw_calls.py");
         using EtcdProcess etcd = await EtcdProcess.StartAsync();

@@ -27,6 +27,7 @@ internal sealed partial class EtcdctlMemberTests
     [Test]
     public async Task Members_are_added_promoted_updated_and_removed()
     {
+        TestRun.RequireTime();
         Interop.Require("etcdctl");
         ServeProcess first = Start(
             0,

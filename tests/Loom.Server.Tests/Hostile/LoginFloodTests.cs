@@ -25,6 +25,7 @@ internal sealed class LoginFloodTests
     [TestCase("2.0", true)]
     public async Task Logins_whose_clients_have_left_cost_nothing(string version, bool tls)
     {
+        TestRun.RequireTime();
         if (tls)
         {
             TestRun.RequireTime();

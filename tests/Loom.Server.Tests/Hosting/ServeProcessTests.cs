@@ -110,6 +110,7 @@ internal sealed class ServeProcessTests
     [Test]
     public async Task The_web_host_neither_reads_nor_watches_the_working_directory()
     {
+        TestRun.RequireTime();
         await File.WriteAllTextAsync(Path.Combine(directory, "appsettings.json"), "no JSON");
         using ServeProcess serve = new(
             directory,

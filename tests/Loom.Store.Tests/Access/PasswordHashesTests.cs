@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Access;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Access;
@@ -16,6 +17,7 @@ internal sealed class PasswordHashesTests
     [Test]
     public async Task No_more_than_256_passwords_wait_and_who_gives_up_leaves_his_place()
     {
+        TestRun.RequireTime();
         PasswordHashes hashes = new(cost: 12);
         for (int round = 0; round < 2; round++)
         {
@@ -77,6 +79,7 @@ internal sealed class PasswordHashesTests
     [Test]
     public async Task A_hash_yields_the_processor_to_all_other_threads()
     {
+        TestRun.RequireTime();
         if (!OperatingSystem.IsLinux())
         {
             Assert.Ignore("The priorities are Linux's.");

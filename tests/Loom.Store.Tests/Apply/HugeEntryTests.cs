@@ -5,6 +5,7 @@ using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Testing.Records;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;
@@ -18,6 +19,7 @@ internal sealed class HugeEntryTests
     [Test]
     public void A_delete_of_many_keys_is_seen_whole_holds_up_no_reader_and_travels_in_snapshots()
     {
+        TestRun.RequireTime();
         using LoomStateMachine machine = Open();
         for (int from = 0; from < Keys; from += 1000)
         {

@@ -3,6 +3,7 @@ using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Testing.Records;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Records;
@@ -24,6 +25,7 @@ internal sealed class SpaceReclaimTests
     [Test]
     public void After_nine_tenths_are_compacted_the_files_are_at_most_half_as_large_again_as_what_is_live()
     {
+        TestRun.RequireTime();
         const int Keys = 15_000,
             Bytes = 1_000;
         List<string> answers;

@@ -192,6 +192,7 @@ internal sealed class AuthRestartTests
     [Test]
     public async Task A_token_that_has_ended_stays_ended_after_a_restart()
     {
+        TestRun.RequireTime();
         LoomOptions options = One("live"),
             copy = One("copy");
         options.AuthTokenTimeToLive = copy.AuthTokenTimeToLive = TimeSpan.FromSeconds(10);
