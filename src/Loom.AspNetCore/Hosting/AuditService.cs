@@ -18,8 +18,7 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
         ReadAuditRequest request,
         IServerStreamWriter<ReadAuditResponse> responseStream,
         ServerCallContext context
-    ) =>
-        streams.RunAsync(context, async ending =>
+    ) => streams.RunAsync(context, async ending =>
         {
             IAsyncEnumerator<AuditRecord> records = callers
                 .For(context)

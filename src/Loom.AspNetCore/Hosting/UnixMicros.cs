@@ -3,7 +3,8 @@ namespace Loom.Server.Hosting;
 /// <summary>Times as events and the audit feed send them: microseconds since 1970, UTC.</summary>
 internal static class UnixMicros
 {
-    public static long Of(DateTimeOffset time) => (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+    public static long Of(DateTimeOffset time) =>
+        (time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
 
     /// <summary>A number that is no time becomes the nearest time.</summary>
     public static DateTimeOffset ToTime(long micros) =>

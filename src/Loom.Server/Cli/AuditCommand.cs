@@ -36,17 +36,19 @@ internal static class AuditCommand
             prefix,
             local,
         };
-        common.SetAction(command, (parsed, session) =>
-            RunAsync(session, context.Output, new ReadAuditRequest
-            {
-                After = parsed.GetValue(after) ?? "",
-                SinceMicros = parsed.GetValue(since) is { } time ? SinceOption.Parse(time) : 0,
-                User = parsed.GetValue(by) ?? "",
-                Prefix = parsed.GetValue(prefix) ?? "",
-                Follow = parsed.GetValue(follow),
-                Local = parsed.GetValue(local),
-            })
-        );
+        common.SetAction(command, (parsed, session) => RunAsync(
+                session,
+                context.Output,
+                new ReadAuditRequest
+                {
+                    After = parsed.GetValue(after) ?? "",
+                    SinceMicros = parsed.GetValue(since) is { } time ? SinceOption.Parse(time) : 0,
+                    User = parsed.GetValue(by) ?? "",
+                    Prefix = parsed.GetValue(prefix) ?? "",
+                    Follow = parsed.GetValue(follow),
+                    Local = parsed.GetValue(local),
+                }
+            ));
         return command;
     }
 

@@ -22,8 +22,7 @@ internal static class CallerAudit
         }
 
         await RequireAsync(access, cancellationToken).ConfigureAwait(false);
-        AuditFeed feed =
-            access.Replica.Machine.Audit
+        AuditFeed feed = access.Replica.Machine.Audit
             ?? throw new LoomException(
                 LoomErrorCode.InvalidRequest,
                 "LOOM1001: This member keeps no audit feed. Start it with --audit-retention-bytes (LoomOptions.AuditRetentionBytes). It records changes from then on."

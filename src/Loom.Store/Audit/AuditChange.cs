@@ -35,7 +35,8 @@ internal readonly record struct AuditChange(
         AuditActor actor =
             user.Length > 0 ? AuditActor.User
             : command.Caller is not null ? AuditActor.Anonymous
-            : command is LeaseExpireCommand or AlarmCommand { Raises: true, Alarm.IsAutomatic: true } ? AuditActor.Cluster
+            : command is LeaseExpireCommand or AlarmCommand { Raises: true, Alarm.IsAutomatic: true }
+                ? AuditActor.Cluster
             : AuditActor.Host;
         return new AuditChange(operation, actor, user, details);
     }
@@ -46,7 +47,11 @@ internal readonly record struct AuditChange(
         IEnumerable<string> all = members.Members.Select(member =>
             $"{member.Name}@{member.Datacenter} {Lower(member.Role)} {member.Id} {string.Join(' ', member.PeerUrls)}"
         );
-        (string, string)[] list = [("members", string.Join(", ", all)), ("feature_level", Number(members.FeatureLevel))];
+        (string, string)[] list =
+        [
+            ("members", string.Join(", ", all)),
+            ("feature_level", Number(members.FeatureLevel)),
+        ];
         return new AuditChange(
             "members",
             AuditActor.Unknown,
@@ -94,7 +99,10 @@ internal readonly record struct AuditChange(
     private static (string, string) Leases(WriteBatch batch) =>
         (
             "lease",
-            string.Join(',', batch.Leases.ToArray().Select(one => one.Lease.Id.ToString("x", CultureInfo.InvariantCulture)))
+            string.Join(
+                ',',
+                batch.Leases.ToArray().Select(one => one.Lease.Id.ToString("x", CultureInfo.InvariantCulture))
+            )
         );
 
     private static (string, string)[] Range(KeyRange range) =>
@@ -106,10 +114,9 @@ internal readonly record struct AuditChange(
         StringBuilder text = new();
         foreach (byte b in key.Span)
         {
-            _ =
-                b is >= 0x20 and < 0x7F and not (byte)'\\'
-                    ? text.Append((char)b)
-                    : text.Append(CultureInfo.InvariantCulture, $"\\x{b:x2}");
+            _ = b is >= 0x20 and < 0x7F and not (byte)'\\'
+                ? text.Append((char)b)
+                : text.Append(CultureInfo.InvariantCulture, $"\\x{b:x2}");
         }
 
         return text.ToString();

@@ -12,7 +12,12 @@ internal readonly record struct AuditSegment(AuditPosition First, string Path, l
 /// <param name="IsOldest">Retention has taken all before it.</param>
 /// <param name="Next">The place at which the next file begins; null: this is the newest.</param>
 /// <param name="Last">The place of the last frame of the newest file.</param>
-internal readonly record struct SegmentView(AuditSegment Segment, bool IsOldest, AuditPosition? Next, AuditPosition Last);
+internal readonly record struct SegmentView(
+    AuditSegment Segment,
+    bool IsOldest,
+    AuditPosition? Next,
+    AuditPosition Last
+);
 
 /// <summary>
 /// The files of the feed in <c>audit/</c>, each named by the cursor of its first frame. One thread appends. Any thread

@@ -27,8 +27,7 @@ internal sealed class AuditReader
         prefix = Encoding.UTF8.GetBytes(query.Prefix ?? "");
         if (query.After is { Length: > 0 } cursor)
         {
-            (ulong whose, AuditPosition at) =
-                AuditPosition.Parse(cursor)
+            (ulong whose, AuditPosition at) = AuditPosition.Parse(cursor)
                 ?? throw new LoomException(
                     LoomErrorCode.InvalidRequest,
                     "LOOM1001: The cursor is not valid. Pass the cursor of a record of the audit feed, unchanged."

@@ -42,7 +42,10 @@ internal sealed class AuditCommandTests
             await ServeAsync();
             int enough = acknowledged.Count + 300;
             using CancellationTokenSource killed = new(TimeSpan.FromMinutes(5));
-            Task[] writers = [.. Enumerable.Range(0, 8).Select(i => WriteAsync($"{life}/{i}/", acknowledged, killed.Token))];
+            Task[] writers =
+            [
+                .. Enumerable.Range(0, 8).Select(i => WriteAsync($"{life}/{i}/", acknowledged, killed.Token)),
+            ];
             while (acknowledged.Count < enough && !killed.IsCancellationRequested)
             {
                 await Task.Delay(10);
@@ -58,7 +61,10 @@ internal sealed class AuditCommandTests
         await ShipAsync(shipped);
 
         Assert.That(acknowledged, Has.Count.GreaterThanOrEqualTo(900));
-        Assert.That(shipped.Select(r => r.GetProperty("revision").GetInt64()), Is.EqualTo(Enumerable.Range(2, shipped.Count)));
+        Assert.That(
+            shipped.Select(r => r.GetProperty("revision").GetInt64()),
+            Is.EqualTo(Enumerable.Range(2, shipped.Count))
+        );
         Assert.That(acknowledged.Where(put => KeyOf(shipped[(int)put.Key - 2]) != put.Value), Is.Empty);
         List<JsonElement> kept = [];
         await ShipAsync(kept);
@@ -94,7 +100,10 @@ internal sealed class AuditCommandTests
             {
                 await CommandRun.OfAsync(Arguments("put", "other", "x", "--user", "root:pw"));
                 await CommandRun.OfAsync(Arguments("put", key, "x", "--user", "root:pw"));
-                Assert.That(await follower.StandardOutput.ReadLineAsync(limit.Token), Does.EndWith($"\tuser:root\tput\t+{key}"));
+                Assert.That(
+                    await follower.StandardOutput.ReadLineAsync(limit.Token),
+                    Does.EndWith($"\tuser:root\tput\t+{key}")
+                );
             }
 
             await cluster.KillAsync("a", "TERM");
@@ -131,7 +140,11 @@ internal sealed class AuditCommandTests
         );
     }
 
-    private async Task WriteAsync(string prefix, ConcurrentDictionary<long, string> acknowledged, CancellationToken killed)
+    private async Task WriteAsync(
+        string prefix,
+        ConcurrentDictionary<long, string> acknowledged,
+        CancellationToken killed
+    )
     {
         using GrpcChannel channel = GrpcChannel.ForAddress("http://" + cluster.Endpoint("a"));
         KV.KVClient kv = new(channel);

@@ -28,7 +28,9 @@ internal sealed class EventsCommandTests
 
             Assert.That(
                 plain.Output.TrimEnd().Split('\n').Select(line => line.Split('\t')[3]).Where(IsStartOrStop),
-                Is.EqualTo((string[])["MemberStarted", "MemberStops", "MemberStarted", "MemberStarted", "StopNotRecorded"])
+                Is.EqualTo(
+                    (string[])["MemberStarted", "MemberStops", "MemberStarted", "MemberStarted", "StopNotRecorded"]
+                )
             );
             using JsonDocument document = JsonDocument.Parse(json.Output);
             JsonElement first = document.RootElement.GetProperty("events")[0];

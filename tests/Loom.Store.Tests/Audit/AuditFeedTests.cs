@@ -23,7 +23,10 @@ internal sealed class AuditFeedTests : AuditFixture
         await ann.TransactAsync(
             new Transaction(
                 [],
-                [new PutOperation(Bytes("b"), Bytes("a secret value")), new DeleteOperation(KeyRange.Single(Bytes("a/1")))],
+                [
+                    new PutOperation(Bytes("b"), Bytes("a secret value")),
+                    new DeleteOperation(KeyRange.Single(Bytes("a/1"))),
+                ],
                 []
             )
         );
@@ -79,7 +82,15 @@ internal sealed class AuditFeedTests : AuditFixture
         );
         Assert.That(records.Single(record => record.Operation == "delete").Revision, Is.EqualTo(last));
         Assert.That(
-            await LinesAsync(store, new() { User = "ann", Prefix = "a/", After = records[9].Cursor }),
+            await LinesAsync(
+                store,
+                new()
+                {
+                    User = "ann",
+                    Prefix = "a/",
+                    After = records[9].Cursor,
+                }
+            ),
             Is.EqualTo((string[])["ann put +a/2", "ann txn -a/1"])
         );
         Assert.That(await ReadAsync(store, new() { Since = records[^1].Time.AddHours(1) }), Is.Empty);
@@ -98,7 +109,11 @@ internal sealed class AuditFeedTests : AuditFixture
         batch.Delete(Bytes("a"));
 
         Assert.That(
-            Kinds.Of(typeof(Command)).Cast<Command>().Where(command => AuditChange.Of(command, batch) is null).Select(command => command.GetType()),
+            Kinds
+                .Of(typeof(Command))
+                .Cast<Command>()
+                .Where(command => AuditChange.Of(command, batch) is null)
+                .Select(command => command.GetType()),
             Is.EquivalentTo((Type[])[typeof(LeaseRenewCommand), typeof(TokenUseCommand)])
         );
     }
@@ -137,7 +152,10 @@ internal sealed class AuditFeedTests : AuditFixture
         AuditRecord[] parts = [.. (await ReadAsync(store)).Where(record => record.Operation == "delete")];
 
         Assert.That(parts, Has.Length.EqualTo(6).And.All.Property("Revision").EqualTo(new Revision(102)));
-        Assert.That(parts.SelectMany(part => part.Deleted).Select(key => key.ToArray()), Is.EqualTo(keys.Select(Bytes)));
+        Assert.That(
+            parts.SelectMany(part => part.Deleted).Select(key => key.ToArray()),
+            Is.EqualTo(keys.Select(Bytes))
+        );
         Assert.That(
             (await ReadAsync(store, new() { After = parts[1].Cursor })).Select(Whole),
             Is.EqualTo(parts[2..].Select(Whole))
@@ -152,7 +170,8 @@ internal sealed class AuditFeedTests : AuditFixture
             (options.AuditRetentionBytes, options.SnapshotCount, options.SnapshotCatchUpEntries) = (64 << 20, 20, 0)
         );
         await PutAsync(cluster[0], "a");
-        Raft.Member added = await cluster[1].Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", Raft.MemberRole.Learner);
+        Raft.Member added = await cluster[1]
+            .Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", Raft.MemberRole.Learner);
         await cluster[1].Cluster.RemoveAsync(added.Id.Value);
         await PutAsync(cluster[2], "b");
         List<AuditRecord> first = await ReadAllAsync(cluster[0]);
@@ -179,7 +198,10 @@ internal sealed class AuditFeedTests : AuditFixture
         await ThreeMembers.UntilAsync(() => cluster[2].Status.Revision == cluster[0].Status.Revision);
         await PutAsync(cluster[0], "after");
 
-        Assert.That(await LinesAsync(cluster[2], rest), Is.EqualTo((string[])["gap reason=snapshot", "Host put +after"]));
+        Assert.That(
+            await LinesAsync(cluster[2], rest),
+            Is.EqualTo((string[])["gap reason=snapshot", "Host put +after"])
+        );
         Assert.That(await LinesAsync(cluster[1], rest), Is.EqualTo((string[])["Host put +missed", "Host put +after"]));
     }
 }

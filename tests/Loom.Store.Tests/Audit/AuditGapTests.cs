@@ -118,14 +118,19 @@ internal sealed class AuditGapTests : AuditFixture
         TestRun.RequireTime();
         await using LoomStore store = await OpenAsync(retention: 1 << 20);
         await PutAsync(store, "first");
-        await using IAsyncEnumerator<AuditRecord> slow = store.Cluster.AuditAsync(new() { Follow = true }).GetAsyncEnumerator();
+        await using IAsyncEnumerator<AuditRecord> slow = store
+            .Cluster.AuditAsync(new() { Follow = true })
+            .GetAsyncEnumerator();
         Assert.That(await NextLineAsync(slow), Is.EqualTo("Host put +first"));
 
         await PutAsync(store, [.. Enumerable.Range(0, 60).Select(i => i + new string('k', 40_000))]);
 
         Assert.That(new DirectoryInfo(Folder).GetFiles().Sum(file => file.Length), Is.InRange(700 << 10, 1 << 20));
         Assert.That(await NextLineAsync(slow), Is.EqualTo("gap reason=retention"));
-        long[] kept = [.. (await ReadAsync(store, new() { After = slow.Current.Cursor })).Select(r => r.Revision.Number)];
+        long[] kept =
+        [
+            .. (await ReadAsync(store, new() { After = slow.Current.Cursor })).Select(r => r.Revision.Number),
+        ];
         Assert.That(kept, Has.Length.GreaterThan(15));
         Assert.That(kept, Is.EqualTo(Enumerable.Range(63 - kept.Length, kept.Length)));
     }

@@ -29,8 +29,15 @@ internal sealed class ClusterEventsTests
         IReadOnlyList<LoomEvent> events = await store.Cluster.EventsAsync(default);
 
         string[] names = [.. events.Select(e => e.Name)];
-        Assert.That(names, Does.Contain("ClusterFormed").And.Contain("LeaderElected").And.Not.Contain("StopNotRecorded"));
-        Assert.That(names.Count(name => name == "MemberStarted"), Is.EqualTo(1), "the first start was in the damaged slot");
+        Assert.That(
+            names,
+            Does.Contain("ClusterFormed").And.Contain("LeaderElected").And.Not.Contain("StopNotRecorded")
+        );
+        Assert.That(
+            names.Count(name => name == "MemberStarted"),
+            Is.EqualTo(1),
+            "the first start was in the damaged slot"
+        );
         Assert.That(await store.Cluster.EventsAsync(events[^1].Time.AddHours(1)), Is.Empty);
     }
 

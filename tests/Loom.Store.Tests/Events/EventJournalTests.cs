@@ -32,7 +32,10 @@ internal sealed class EventJournalTests
             journal.Add(LogLevel.Warning, new EventId(1), $"{i}");
         }
 
-        Assert.That(journal.Since(default).Select(e => e.Text), Is.EqualTo(Enumerable.Range(100, 200).Select(i => $"{i}")));
+        Assert.That(
+            journal.Since(default).Select(e => e.Text),
+            Is.EqualTo(Enumerable.Range(100, 200).Select(i => $"{i}"))
+        );
     }
 
     [Test]
