@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Google.Protobuf.Collections;
 using Loom.Server.Errors;
 using Loom.Server.Hosting.Protos;
 
@@ -32,7 +33,7 @@ internal static class EventsCommand
         return command;
     }
 
-    private static void Write(CommandSession session, IReadOnlyList<MemberEvent> events)
+    private static void Write(CommandSession session, RepeatedField<MemberEvent> events)
     {
         if (session.Data.Mode == OutputMode.JsonLines)
         {
