@@ -12,7 +12,7 @@ using static Loom.Store.Conditions;
 namespace Loom.Store.Tests;
 
 /// <summary>
-/// The samples of docs/embedding.md, compiled and run; the page must hold the very lines between the marks.
+/// The samples of docs/embed, compiled and run; a page must hold the very lines between the marks.
 /// </summary>
 internal sealed class EmbeddingSampleTests
 {
@@ -195,8 +195,12 @@ internal sealed class EmbeddingSampleTests
     /// </summary>
     internal static void RequireOnPage(string sample, [CallerFilePath] string file = "")
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embedding.md"));
-        string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
+        string mark = $"<!-- sample: {sample} -->\n```csharp\n";
+        string page = Directory
+            .GetFiles(Path.Combine(TestRun.Repository, "docs", "embed"), "*.md")
+            .Select(File.ReadAllText)
+            .Single(text => text.Contains(mark, StringComparison.Ordinal));
+        string onPage = page.Split(mark)[1].Split("```")[0];
         string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
         Assert.That(Lines(onPage), Is.EqualTo(Lines(here)));
     }

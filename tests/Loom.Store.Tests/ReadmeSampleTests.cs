@@ -7,7 +7,7 @@ using static Loom.Store.Conditions;
 namespace Loom.Store.Tests;
 
 /// <summary>
-/// The sample of the README and its continuation in docs/embedding.md, compiled and run on a real store: a cluster of
+/// The sample of the README and its continuation in docs/embed, compiled and run on a real store: a cluster of
 /// one on disk, opened twice.
 /// </summary>
 internal sealed class ReadmeSampleTests

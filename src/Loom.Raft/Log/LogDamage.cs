@@ -5,7 +5,7 @@ internal static class LogDamage
 {
     /// <summary>There is no such thing as mending a damaged log.</summary>
     public const string StartOver =
-        "Restore a backup (docs/operating.md), or, in a cluster of several members, delete the whole data directory and start again with the same flags: the others fill it.";
+        "Restore a backup (docs/operate/restore.md), or, in a cluster of several members, delete the whole data directory and start again with the same flags: the others fill it.";
 
     private const string Remedy =
         "Do not cut or delete the file: this member has acknowledged what it held. " + StartOver;

@@ -9,7 +9,7 @@ namespace Loom.Store.Duties;
 /// </summary>
 internal static class ListedMembers
 {
-    private const string Guide = "docs/operating.md, Change the members";
+    private const string Guide = "docs/operate/change-members.md";
 
     /// <summary>One line for the log; null: they agree, or no list was given.</summary>
     public static string? Contradiction(LoomOptions options, Configuration cluster)

@@ -4,7 +4,7 @@ using Loom.TestSupport;
 namespace Loom.Scenarios.Processes;
 
 /// <summary>
-/// A real HAProxy before a cluster, configured as docs/operating.md says: TCP, the members of one datacenter, the
+/// A real HAProxy before a cluster, as in docs/operate/load-balancers.md: TCP, the members of one datacenter, the
 /// others as backup, each asked whether a write would go through.
 /// </summary>
 internal sealed class HaproxyProcess : IDisposable

@@ -1,30 +1,21 @@
 using Loom.Server.Errors;
-using Loom.TestSupport;
+using Loom.Server.Tests.Docs;
 
 namespace Loom.Server.Tests.Cli;
 
-/// <summary>What <c>loom plan</c> prints, and that docs/operating.md shows just that.</summary>
+/// <summary>What <c>loom plan</c> prints, and that its page shows just that.</summary>
 [TestFixture]
 internal sealed class PlanCommandTests
 {
-    private const string Prompt = "$ loom ";
-
     [Test]
     public async Task The_page_shows_what_the_command_prints()
     {
-        string[] page = await File.ReadAllLinesAsync(Path.Combine(TestRun.Repository, "docs", "operating.md"));
-        int[] calls =
-        [
-            .. Enumerable
-                .Range(0, page.Length)
-                .Where(i => page[i].StartsWith(Prompt + "plan", StringComparison.Ordinal)),
-        ];
-        Assert.That(calls, Has.Length.GreaterThanOrEqualTo(3));
-        foreach (int call in calls)
+        IReadOnlyList<ShellBlock> calls = DocPage.Read("docs/operate/plan-a-cluster.md").Blocks;
+        Assert.That(calls, Has.Count.GreaterThanOrEqualTo(3));
+        foreach (ShellBlock call in calls)
         {
-            CommandRun run = await CommandRun.OfAsync(page[call][Prompt.Length..].Split(' '));
-            string[] shown = [.. page[(call + 1)..].TakeWhile(line => line.Length > 0 && line != "```")];
-            Assert.That(run.Output.TrimEnd('\n').Split('\n'), Is.EqualTo(shown), page[call]);
+            CommandRun run = await CommandRun.OfAsync(call.Commands.TrimEnd().Split(' ')[1..]);
+            Assert.That(run.Output, Is.EqualTo(call.WholeOutput), call.Commands);
         }
     }
 

@@ -11,7 +11,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>
-/// Two of three datacenters are lost for good. What an operator reads in docs/operating.md is done here, with real
+/// Two of three datacenters are lost for good. What docs/operate/lost-majority.md says is done here, with real
 /// processes.
 /// </summary>
 [TestFixture]
@@ -396,11 +396,9 @@ internal sealed partial class RecoverCommandTests
     /// <summary>The commands of the page, in order.</summary>
     private static IEnumerable<string> Runbook()
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "operating.md"));
-        int from = page.IndexOf("### A majority of the voters is lost for good", StringComparison.Ordinal);
-        string section = page[from..page.IndexOf("\n## ", from, StringComparison.Ordinal)];
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "operate", "lost-majority.md"));
         return ShellBlock()
-            .Matches(section)
+            .Matches(page)
             .SelectMany(block =>
                 block
                     .Groups["lines"]

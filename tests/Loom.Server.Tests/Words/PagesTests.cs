@@ -31,6 +31,46 @@ public sealed partial class PagesTests
         Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
     }
 
+    /// <summary>A link to a folder leads to the pages in it, unless the folder has an index: that must name them.</summary>
+    [Test]
+    public void Each_page_can_be_reached_from_the_first_page()
+    {
+        HashSet<string> reached = [];
+        Queue<string> open = new(["docs/README.md"]);
+        while (open.TryDequeue(out string? file))
+        {
+            string path = Path.Combine(TestRun.Repository, file);
+            if (!file.StartsWith("docs/", StringComparison.Ordinal) || !reached.Add(file))
+            {
+                continue;
+            }
+
+            IEnumerable<string> next =
+                File.Exists(Path.Combine(path, "README.md")) ? [file.TrimEnd('/') + "/README.md"]
+                : Directory.Exists(path) ? WordsTests.Files(file, "*.md")
+                : File.Exists(path) && file.EndsWith(".md", StringComparison.Ordinal) ? Targets(file)
+                : [];
+            next.ToList().ForEach(open.Enqueue);
+        }
+
+        string[] lost = [.. WordsTests.Files("docs", "*.md").Except(reached)];
+        Assert.That(lost, Is.Empty, "Link each of these from the index of its role:\n" + string.Join('\n', lost));
+    }
+
+    [Test]
+    public void Pages_that_messages_and_comments_name_exist()
+    {
+        string[] wrong =
+        [
+            .. WordsTests
+                .Files("src", "*.cs")
+                .SelectMany(file => PageName().Matches(Read(file)).Select(page => (File: file, Page: page.Value)))
+                .Where(use => !File.Exists(Path.Combine(TestRun.Repository, use.Page)))
+                .Select(use => $"{use.File}: there is no {use.Page}"),
+        ];
+        Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
+    }
+
     /// <summary>Written as Folder/Type, with the project before it where that is not clear.</summary>
     [TestCase("docs/architecture.md")]
     [TestCase("docs/data-files.md")]
@@ -52,6 +92,14 @@ public sealed partial class PagesTests
         Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
     }
 
+    private static IEnumerable<string> Targets(string file) =>
+        Link()
+            .Matches(Read(file))
+            .Select(link => link.Groups["path"].Value)
+            .Where(path => path.Length > 0)
+            .Select(path => Path.Combine(TestRun.Repository, Path.GetDirectoryName(file)!, path))
+            .Select(path => Path.GetRelativePath(TestRun.Repository, path).Replace('\\', '/'));
+
     private static string Place(string name) =>
         name.Split('/')[0] is "Raft" or "Store" or "AspNetCore" or "Server" ? "Loom." + name : "/" + name;
 
@@ -65,6 +113,9 @@ public sealed partial class PagesTests
 
     [GeneratedRegex(@"\]\((?!https?:)(?<path>[^)#\s]*)(#(?<anchor>[^)\s]+))?\)")]
     private static partial Regex Link();
+
+    [GeneratedRegex(@"\bdocs/[\w/-]+\.md\b")]
+    private static partial Regex PageName();
 
     [GeneratedRegex(@"^#+ (.+?)\s*$", RegexOptions.Multiline)]
     private static partial Regex Heading();

@@ -26,11 +26,11 @@ internal sealed class LoomConfigurationTests
         Assert.That(LoomConfiguration.KeyNames, Is.EquivalentTo(options));
     }
 
-    /// <summary>The sample of docs/embedding.md.</summary>
+    /// <summary>The sample of docs/embed/three-servers.md.</summary>
     [Test]
     public void The_documented_section_binds()
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embedding.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "three-servers.md"));
         string json = page[page.IndexOf("```json", StringComparison.Ordinal)..].Split("```")[1]["json".Length..];
         LoomOptions options = Bind(json, out string faults);
         using (Assert.EnterMultipleScope())
