@@ -314,6 +314,15 @@ internal sealed class MemberDirectory : IDisposable
 
     private static void RequireEmpty(IFileSystem files, string path)
     {
+        // A unit that was written for etcd names its directory. Clients would take an empty store for their data.
+        if (files.FileExists($"{path}/member/snap/db"))
+        {
+            throw new RaftException(
+                RaftErrorCode.CannotOpen,
+                $"The data directory {path} holds the data of etcd, which Loom does not read. That data was not changed. Choose a new directory, and copy the keys as docs/migrate/move-the-data.md shows."
+            );
+        }
+
         // A log or a proposal without an identity: the file that says which member may vote with it is gone. So no
         // member may vote with it (E1).
         if (files.ListFiles($"{path}/raft").Count > 0 || files.FileExists($"{path}/{ProposalFile.FileName}"))

@@ -51,6 +51,19 @@ public sealed class OneMemberTests
     }
 
     [Test]
+    public async Task No_empty_cluster_begins_in_the_directory_of_etcd()
+    {
+        await using RealCluster cluster = new(("solo", MemberRole.Voter));
+        DirectoryInfo snap = Directory.CreateDirectory(Path.Combine(cluster.DirectoryOf("solo"), "member", "snap"));
+        await File.WriteAllTextAsync(Path.Combine(snap.FullName, "db"), "keys");
+        for (int attempt = 0; attempt < 2; attempt++)
+        {
+            RaftException refused = await RealCluster.Thrown(() => cluster.StartAsync("solo"));
+            Assert.That(refused.Message, Does.Contain("holds the data of etcd"));
+        }
+    }
+
+    [Test]
     public async Task A_directory_is_used_by_one_process_at_a_time()
     {
         await using RealCluster cluster = new(("solo", MemberRole.Voter));
