@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Loom.Server.Cli.Completion;
 using Loom.Server.Errors;
 using Loom.Shared;
 
@@ -37,6 +38,12 @@ internal static class LoomCommandLine
     )
     {
         RootCommand root = Build(context, others);
+        if (arguments is [Candidates.Verb, ..])
+        {
+            Candidates.Write(context.Output, root, [.. arguments.Skip(1)]);
+            return ExitCode.Ok;
+        }
+
         ParseResult parsed = root.Parse(arguments);
         if (parsed.Action is ParseErrorAction || OptionAsArgument(parsed) is not null)
         {
@@ -94,6 +101,7 @@ internal static class LoomCommandLine
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),
                     CertsCommand.Create(context),
+                    CompletionCommand.Create(context),
                     version,
                     ExplainCommand.Create(context),
                     .. others,
