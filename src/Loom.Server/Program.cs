@@ -1,4 +1,5 @@
 using Loom.Server.Cli;
+using Loom.Server.Cli.Processes;
 using Loom.Server.Hosting;
 
 namespace Loom.Server;
@@ -8,6 +9,11 @@ internal static class Program
     public static async Task<int> Main(string[] args)
     {
         CommandContext context = CommandContext.FromProcess();
+        if (args is [OrphanGuard.Verb, string mark])
+        {
+            return OrphanGuard.Run(mark, context.Input);
+        }
+
         try
         {
             // Certificates are made to be given to others; their keys have a mode of their own.

@@ -84,6 +84,8 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             SpaceRefusal = status.SpaceRefusal ?? "",
             Autopilot = raft.Autopilot ?? "",
             FeatureLevel = status.Configuration.FeatureLevel,
+            SnapshotBytes = raft.Snapshot?.Bytes ?? 0,
+            SnapshotEstimatedBytes = raft.Snapshot?.EstimatedBytes ?? 0,
         };
         response.Alarms.AddRange(
             status.Alarms.Select(alarm => new ClusterAlarm

@@ -24,6 +24,7 @@ internal static class BackupCommand
             LoomBackupReport report = await LocalFiles
                 .RunAsync(() => LoomBackup.SaveAsync(source, path, parsed.GetValue(force), session.CancellationToken))
                 .ConfigureAwait(false);
+            session.Progress.Clear();
             BackupText.Write(session.Data, report);
             return ExitCode.Ok;
         });

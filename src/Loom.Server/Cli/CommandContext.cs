@@ -1,4 +1,5 @@
 using System.Collections;
+using Loom.Shared;
 
 namespace Loom.Server.Cli;
 
@@ -22,6 +23,15 @@ internal sealed record CommandContext
     /// <summary>Asks for something that is not shown while it is typed; null: there is no user to ask.</summary>
     public Func<string, string?> AskSecret { get; init; } = static _ => null;
 
+    /// <summary>The process runs only this command, which may therefore take its signals and adopt its orphans.</summary>
+    public bool OwnsProcess { get; init; }
+
+    /// <summary>The width of the terminal that shows standard error; 0: it goes elsewhere.</summary>
+    public Func<int> ErrorColumns { get; init; } = static () => 0;
+
+    /// <summary>The reader of standard output has gone. .NET's console hides that from a writer.</summary>
+    public Func<bool> IsOutputClosed { get; init; } = static () => false;
+
     public static CommandContext FromProcess() =>
         new()
         {
@@ -37,6 +47,12 @@ internal sealed record CommandContext
             IsTerminal = !Console.IsOutputRedirected && System.Environment.GetEnvironmentVariable("TERM") != "dumb",
             IsInputRedirected = Console.IsInputRedirected,
             AskSecret = static prompt => Console.IsInputRedirected ? null : ReadSecret(prompt),
+            OwnsProcess = true,
+            ErrorColumns = static () =>
+                Console.IsErrorRedirected || System.Environment.GetEnvironmentVariable("TERM") == "dumb" ? 0
+                : !Console.IsOutputRedirected && Console.WindowWidth is > 0 and int width ? width
+                : 80,
+            IsOutputClosed = static () => NativeCalls.IsLinux && NativeCalls.IsBroken(1),
         };
 
     private static string ReadSecret(string prompt)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Server.Cli.Contexts;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Shared;
@@ -16,6 +17,13 @@ internal sealed class CommandLineOptions
         Recursive = true,
         HelpName = "host:port,...",
         Description = "members to ask, in this order (LOOM_ENDPOINTS) [127.0.0.1:2379]",
+    };
+
+    private readonly Option<string?> named = new("--context")
+    {
+        Recursive = true,
+        HelpName = "name",
+        Description = "the cluster, as loom context add saved it (LOOM_CONTEXT)",
     };
 
     private readonly Option<string?> output = new("--output", "-o")
@@ -74,11 +82,13 @@ internal sealed class CommandLineOptions
     public CommandLineOptions(CommandContext context)
     {
         this.context = context;
+        named.CompletionSources.Add(_ => ContextCommands.Names(context));
     }
 
     public void AddTo(Command root)
     {
         root.Options.Add(endpoints);
+        root.Options.Add(named);
         root.Options.Add(output);
         root.Options.Add(timeout);
         root.Options.Add(cacert);
@@ -119,12 +129,34 @@ internal sealed class CommandLineOptions
         }
     }
 
-    /// <summary>The option, else LOOM_*, else etcdctl's variable of that name.</summary>
-    private string Given(string? option, string variable) =>
-        option is { Length: > 0 } ? option
-        : context.Environment["LOOM_" + variable] is string { Length: > 0 } ours ? ours
-        : context.Environment["ETCDCTL_" + variable] is string { Length: > 0 } theirs ? theirs
-        : "";
+    /// <summary>What the command line itself says about the cluster.</summary>
+    public Connection Flags(ParseResult parsed) =>
+        new()
+        {
+            Endpoints = ContextChoice.Text(parsed.GetValue(endpoints)),
+            Cacert = ContextChoice.Text(parsed.GetValue(cacert)),
+            Cert = ContextChoice.Text(parsed.GetValue(cert)),
+            Key = ContextChoice.Text(parsed.GetValue(key)),
+            InsecureSkipTlsVerify = parsed.GetResult(skipVerify) is { Implicit: false } ? parsed.GetValue(skipVerify) : null,
+            User = ContextChoice.Text(parsed.GetValue(user)),
+            Password = ContextChoice.Text(parsed.GetValue(password)),
+        };
+
+    /// <summary>What flags, variables and contexts say together.</summary>
+    public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
+        ContextChoice.Resolve(Flags(parsed), parsed.GetValue(named), context.Environment);
+
+    private NodeClient Connect(ParseResult parsed, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        Connection to = Resolve(parsed).Connection;
+        return new NodeClient(
+            NodeClient.ParseEndpoints(to.Endpoints ?? NodeClient.DefaultEndpoint),
+            ClientTls.Of(to.Cacert ?? "", to.Cert ?? "", to.Key ?? "", to.InsecureSkipTlsVerify == true),
+            Login.Of(to.User ?? "", to.Password ?? "", context.AskSecret),
+            limit,
+            cancellationToken
+        );
+    }
 
     private CommandSession Open(ParseResult parsed, CancellationToken cancellationToken)
     {
@@ -133,17 +165,6 @@ internal sealed class CommandLineOptions
             throw new CommandException(ExitCode.Usage, $"unknown variable {variable}", $"did you mean {near}?");
         }
 
-        string addresses = Given(parsed.GetValue(endpoints), "ENDPOINTS") is { Length: > 0 } given
-            ? given
-            : NodeClient.DefaultEndpoint;
-        bool any =
-            parsed.GetValue(skipVerify) || SettingSources.ParseBoolean(Given(null, "INSECURE_SKIP_TLS_VERIFY")) == true;
-        ClientTls tls = ClientTls.Of(
-            Given(parsed.GetValue(cacert), "CACERT"),
-            Given(parsed.GetValue(cert), "CERT"),
-            Given(parsed.GetValue(key), "KEY"),
-            any
-        );
         string time = parsed.GetValue(timeout)!;
         TimeSpan limit =
             GoDuration.Parse(time) is { } duration && duration > TimeSpan.Zero
@@ -162,14 +183,9 @@ internal sealed class CommandLineOptions
                 "write -o json, jsonl, table or plain"
             ),
         };
-        Login? login = Login.Of(
-            Given(parsed.GetValue(user), "USER"),
-            Given(parsed.GetValue(password), "PASSWORD"),
-            context.AskSecret
-        );
         return new CommandSession(
             context,
-            new NodeClient(NodeClient.ParseEndpoints(addresses), tls, login, limit, cancellationToken),
+            new Lazy<NodeClient>(() => Connect(parsed, limit, cancellationToken)),
             new DataWriter(context.Output, mode, context.IsTerminal),
             parsed.GetValue(quiet),
             cancellationToken
@@ -180,13 +196,19 @@ internal sealed class CommandLineOptions
 /// <summary>One run of a client command.</summary>
 internal sealed class CommandSession(
     CommandContext context,
-    NodeClient client,
+    Lazy<NodeClient> client,
     DataWriter data,
     bool quiet,
     CancellationToken cancellationToken
 ) : IDisposable
 {
-    public NodeClient Client { get; } = client;
+    /// <summary>Made at its first use: a command that asks no member needs no context and no password.</summary>
+    public NodeClient Client => client.Value;
+
+    public CommandContext Context => context;
+
+    /// <summary>Drawn only on a terminal. Clear it before data is written.</summary>
+    public ProgressLine Progress { get; } = new(context.Error, quiet ? static () => 0 : context.ErrorColumns);
 
     public DataWriter Data { get; } = data;
 
@@ -197,6 +219,7 @@ internal sealed class CommandSession(
     {
         if (!quiet)
         {
+            Progress.Clear();
             context.Error.WriteLine(text);
         }
     }
@@ -216,5 +239,12 @@ internal sealed class CommandSession(
         return memory.ToArray();
     }
 
-    public void Dispose() => Client.Dispose();
+    public void Dispose()
+    {
+        Progress.Clear();
+        if (client.IsValueCreated)
+        {
+            client.Value.Dispose();
+        }
+    }
 }

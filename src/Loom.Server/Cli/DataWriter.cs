@@ -84,6 +84,51 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
+    /// <summary>A list in each mode: one object with an array, an object a line, or a table.</summary>
+    /// <param name="name">Of the array.</param>
+    /// <param name="records">The list.</param>
+    /// <param name="fill">Writes the properties of a record.</param>
+    /// <param name="headers">Of the table.</param>
+    /// <param name="row">The cells of a record.</param>
+    /// <param name="head">Writes the properties before the array.</param>
+    public void Records<T>(
+        string name,
+        IReadOnlyList<T> records,
+        Action<Utf8JsonWriter, T> fill,
+        IReadOnlyList<string> headers,
+        Func<T, IReadOnlyList<string>> row,
+        Action<Utf8JsonWriter>? head = null
+    )
+    {
+        if (Mode == OutputMode.Json)
+        {
+            Json(json =>
+            {
+                head?.Invoke(json);
+                json.WriteStartArray(name);
+                foreach (T record in records)
+                {
+                    json.WriteStartObject();
+                    fill(json, record);
+                    json.WriteEndObject();
+                }
+
+                json.WriteEndArray();
+            });
+        }
+        else if (IsJson)
+        {
+            foreach (T record in records)
+            {
+                Json(json => fill(json, record));
+            }
+        }
+        else if (records.Count > 0)
+        {
+            Table(headers, [.. records.Select(row)]);
+        }
+    }
+
     /// <summary>A property that is a list of texts.</summary>
     public static void Texts(Utf8JsonWriter json, string name, IEnumerable<string> values)
     {
@@ -158,7 +203,8 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    private static string? TryText(ByteString bytes)
+    /// <summary>Null: the bytes are not UTF-8.</summary>
+    public static string? TryText(ByteString bytes)
     {
         try
         {

@@ -1,52 +1,115 @@
 using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
 using Loom.Server.Errors;
 using Loom.Shared;
 using Loom.Store;
 
 namespace Loom.Server.Cli;
 
-/// <summary><c>loom explain CODE</c>: what an error means and what to do.</summary>
+/// <summary><c>loom explain CODE</c>: what an error or an exit code means, and what to do.</summary>
 internal static class ExplainCommand
 {
-    public static Command Create(CommandContext context)
+    private static readonly Explanation[] Exits =
+    [
+        Exit(ExitCode.Ok, "done", "The command did its work.", "Nothing."),
+        Exit(ExitCode.Failure, "failed", "The command was refused, or has failed.", "Read its standard error."),
+        Exit(ExitCode.Usage, "wrong usage", "An argument or a setting is wrong. Nothing was changed.", "See --help."),
+        Exit(ExitCode.NotFound, "not found", "The key, lease, job or member does not exist.", "Check its name."),
+        Exit(
+            ExitCode.CompareFailed,
+            "condition not met",
+            "A comparison was false, a job is in another state, or loom diff found a difference.",
+            "Read the present state, and decide again."
+        ),
+        Exit(ExitCode.NoQuorum, "no quorum", "No majority of the voters answered in time.", "Run loom status."),
+        Exit(
+            ExitCode.Unreachable,
+            "unreachable",
+            "No endpoint took the connection.",
+            "Check the endpoints with loom context show."
+        ),
+        Exit(
+            ExitCode.OutcomeUnknown,
+            "outcome unknown",
+            "The write may have been applied, or may still be.",
+            "Read the key before you write again."
+        ),
+        Exit(ExitCode.Unhealthy, "unhealthy", "A member has failed, or has not caught up.", "Read the member's log."),
+        Exit(ExitCode.LockBusy, "lock not free", "loom lock gave up waiting, and ran no command.", "Try again later."),
+        Exit(
+            ExitCode.LockLost,
+            "lock lost",
+            "loom lock has lost its lease or its key, and has stopped the command.",
+            "Check what the command left unfinished."
+        ),
+        Exit(ExitCode.ProgramNotStarted, "not started", "The program after -- cannot be run.", "Make it executable."),
+        Exit(ExitCode.ProgramNotFound, "no such program", "The program after -- does not exist.", "Write its path."),
+        Exit(ExitCode.Interrupted, "interrupted", "Ctrl-C ended the command.", "Check whether a write was applied."),
+    ];
+
+    public static Command Create(CommandLineOptions common)
     {
         Argument<string?> code = new("code")
         {
             Arity = ArgumentArity.ZeroOrOne,
-            Description = "an error code such as LOOM1007 or 1007; without it: all",
+            HelpName = "code",
+            Description = "an error code such as LOOM1007 or 1007, or an exit code such as 5; without it: all errors",
         };
-        Command command = new("explain", "Explain an error code");
-        command.Arguments.Add(code);
-        command.SetAction(parsed =>
+        code.CompletionSources.Add(_ => LoomError.All.Select(error => error.Name));
+        Command command = new("explain", "Explain an error code or an exit code") { code };
+        common.SetAction(command, (parsed, session) =>
         {
-            string? asked = parsed.GetValue(code);
-            if (asked is null)
+            if (parsed.GetValue(code) is { } asked)
             {
-                foreach (LoomError error in LoomError.All)
-                {
-                    context.Output.WriteLine($"{error.Name}\t{error.Title}");
-                }
-            }
-            else if (ErrorText.Find(asked) is { } error)
-            {
-                context.Output.WriteLine($"{error.Name}: {error.Title}");
-                context.Output.WriteLine(error.Cause);
-                context.Output.WriteLine($"Fix: {error.Fix}");
+                // A code that is copied from an error line has a colon behind it.
+                Write(session.Data, Find(asked.Trim().TrimEnd(':')));
             }
             else
             {
-                string? near = Spelling.Nearest(asked.ToUpperInvariant(), LoomError.All.Select(e => e.Name));
-                ErrorText.Write(
-                    context.Error,
-                    $"there is no error code {asked}",
-                    near is null ? "loom explain lists the codes" : $"did you mean {near}?"
-                );
-                return ExitCode.NotFound;
+                session.Data.Records("errors", [.. LoomError.All.Select(Of)], Fill, ["CODE", "TITLE"], e => [e.Code, e.Title]);
             }
 
-            context.Output.Flush();
-            return ExitCode.Ok;
+            return Task.FromResult(ExitCode.Ok);
         });
         return command;
     }
+
+    private static Explanation Find(string asked) =>
+        (ErrorText.Find(asked) is { } error ? Of(error) : Array.Find(Exits, exit => exit.Code == asked))
+        ?? throw new CommandException(
+            ExitCode.NotFound,
+            $"there is no error code {asked}",
+            Spelling.Nearest(asked.ToUpperInvariant(), LoomError.All.Select(e => e.Name)) is { } near
+                ? $"did you mean {near}?"
+                : "loom explain lists the codes"
+        );
+
+    private static void Write(DataWriter data, Explanation explanation)
+    {
+        if (data.IsJson)
+        {
+            data.Json(json => Fill(json, explanation));
+            return;
+        }
+
+        data.Line($"{explanation.Code}: {explanation.Title}");
+        data.Line(explanation.Cause);
+        data.Line($"Fix: {explanation.Fix}");
+    }
+
+    private static void Fill(Utf8JsonWriter json, Explanation explanation)
+    {
+        json.WriteString("code", explanation.Code);
+        json.WriteString("title", explanation.Title);
+        json.WriteString("cause", explanation.Cause);
+        json.WriteString("fix", explanation.Fix);
+    }
+
+    private static Explanation Of(LoomError error) => new(error.Name, error.Title, error.Cause, error.Fix);
+
+    private static Explanation Exit(int code, string title, string cause, string fix) =>
+        new(code.ToString(CultureInfo.InvariantCulture), title, cause, fix);
+
+    private sealed record Explanation(string Code, string Title, string Cause, string Fix);
 }

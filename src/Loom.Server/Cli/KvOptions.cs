@@ -164,7 +164,7 @@ internal static class KvOptions
             };
         }
 
-        private static long LeaseOf(string? text)
+        public static long LeaseOf(string? text)
         {
             try
             {
@@ -220,7 +220,7 @@ internal static class KvOptions
         }
     }
 
-    private static (ByteString Key, ByteString End) Range(string key, string? end, bool prefix, bool fromKey)
+    public static (ByteString Key, ByteString End) Range(string key, string? end, bool prefix, bool fromKey)
     {
         if ((end is not null ? 1 : 0) + (prefix ? 1 : 0) + (fromKey ? 1 : 0) > 1)
         {

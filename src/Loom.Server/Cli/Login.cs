@@ -62,6 +62,9 @@ internal sealed class Login(string user, string password)
                 return metadata;
             });
 
+    /// <summary>The token has expired: the next call gets a new one.</summary>
+    public void Forget() => token = null;
+
     /// <summary>Gets the token, once. A cluster on which authentication is not enabled needs none.</summary>
     /// <exception cref="CommandException">The password is wrong, or the member cannot be asked.</exception>
     public async Task EnterAsync(CallInvoker invoker, CallOptions options, string endpoint)

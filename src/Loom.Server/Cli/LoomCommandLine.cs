@@ -2,6 +2,10 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using Loom.Server.Cli.Completion;
+using Loom.Server.Cli.Contexts;
+using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Locking;
+using Loom.Server.Cli.Revisions;
 using Loom.Server.Errors;
 using Loom.Shared;
 
@@ -16,9 +20,6 @@ internal static class LoomCommandLine
     /// <summary>What etcd's own client does for a node, and <c>loom</c> does not do again.</summary>
     private static readonly string[] EtcdctlOnly =
     [
-        "watch",
-        "lease",
-        "lock",
         "elect",
         "user",
         "role",
@@ -91,6 +92,11 @@ internal static class LoomCommandLine
                     KvCommands.Get(common),
                     KvCommands.Delete(common),
                     TxnCommand.Create(common),
+                    WatchCommand.Create(common),
+                    HistoryCommand.Create(common),
+                    DiffCommand.Create(common),
+                    LeaseCommands.Create(common),
+                    LockCommand.Create(common),
                     JobCommands.Create(common),
                     StatusCommand.Create(common),
                     MemberCommands.Create(common),
@@ -101,9 +107,10 @@ internal static class LoomCommandLine
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),
                     CertsCommand.Create(context),
+                    ContextCommands.Create(common, context),
                     CompletionCommand.Create(context),
                     version,
-                    ExplainCommand.Create(context),
+                    ExplainCommand.Create(common),
                     .. others,
                 ]
         )

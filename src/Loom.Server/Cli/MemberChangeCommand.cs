@@ -37,9 +37,11 @@ internal sealed class MemberChangeCommand
 
     /// <param name="changes">What is asked for; the members that there are find names.</param>
     /// <param name="advice">What to do next, with the members as they are then; null: nothing.</param>
+    /// <param name="awaited">The member whose catching up is waited for afterwards; null: none.</param>
     public void SetAction(
         Func<ParseResult, KnownNames, MemberChange[]> changes,
-        Func<ParseResult, IReadOnlyList<ClusterMember>, string>? advice = null
+        Func<ParseResult, IReadOnlyList<ClusterMember>, string>? advice = null,
+        Func<ParseResult, string?>? awaited = null
     ) => common.SetAction(command, async (parsed, session) =>
         {
             ClusterStatusResponse before = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
@@ -69,6 +71,14 @@ internal sealed class MemberChangeCommand
             {
                 session.Note(advice(parsed, after.Members));
             }
+
+            if (!request.DryRun && awaited?.Invoke(parsed) is { } name)
+            {
+                await session.Context.Output.FlushAsync(session.CancellationToken).ConfigureAwait(false);
+                await new MemberWait(session, name).RunAsync(MemberWait.DefaultLimit).ConfigureAwait(false);
+                session.Note($"note: {name} has caught up");
+            }
+
             return ExitCode.Ok;
         });
 

@@ -28,6 +28,8 @@ internal static class MemberCommands
                     Each(common, "remove", "Take members out, all in one step; each learns of it and stops"),
                     Replace(common),
                     Update(common),
+                    MemberWait.Create(common),
+                    LeadershipCommand.Create(common),
                 ]
         )
         {
@@ -62,12 +64,13 @@ internal static class MemberCommands
             Description = "it serves reads, and votes only in place of a lost voter",
         };
         Option<bool> learner = new("--learner") { Description = "it does not vote until: loom member promote" };
+        Option<bool> wait = new("--wait") { Description = "then wait until it is started and has the data, 1h at most" };
         Command command = new(
             "add",
             "Make a place for a new member; start it afterwards, and it becomes a voter once it has the data"
         );
         command.Arguments.Add(name);
-        MemberChangeCommand change = new(common, command, Peers, datacenter, standby, learner);
+        MemberChangeCommand change = new(common, command, Peers, datacenter, standby, learner, wait);
         change.SetAction(
             (parsed, _) =>
             {
@@ -95,7 +98,8 @@ internal static class MemberCommands
                 added.PeerUrls.AddRange(UrlsOf(parsed));
                 return [added];
             },
-            (parsed, members) => StartOf(parsed.GetValue(name)!, members)
+            (parsed, members) => StartOf(parsed.GetValue(name)!, members),
+            parsed => parsed.GetValue(wait) ? parsed.GetValue(name) : null
         );
         return command;
     }

@@ -7,35 +7,8 @@ namespace Loom.Server.Cli;
 /// <summary>Writes members in each form of output.</summary>
 internal static class MemberTable
 {
-    public static void Write(DataWriter data, IReadOnlyList<ClusterMember> members)
-    {
-        if (data.Mode == OutputMode.Json)
-        {
-            data.Json(json =>
-            {
-                json.WriteStartArray("members");
-                foreach (ClusterMember member in members)
-                {
-                    json.WriteStartObject();
-                    Fill(json, member);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            });
-        }
-        else if (data.IsJson)
-        {
-            foreach (ClusterMember member in members)
-            {
-                data.Json(json => Fill(json, member));
-            }
-        }
-        else
-        {
-            data.Table(["ID", "NAME", "DATACENTER", "ROLE", "PEER URLS", "CLIENT URLS"], [.. members.Select(Row)]);
-        }
-    }
+    public static void Write(DataWriter data, IReadOnlyList<ClusterMember> members) =>
+        data.Records("members", members, Fill, ["ID", "NAME", "DATACENTER", "ROLE", "PEER URLS", "CLIENT URLS"], Row);
 
     private static IReadOnlyList<string> Row(ClusterMember member) =>
         [

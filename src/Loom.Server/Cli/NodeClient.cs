@@ -40,6 +40,9 @@ internal sealed class NodeClient : IDisposable
 
     public ClientTls Tls { get; }
 
+    /// <summary>How long one call may take.</summary>
+    public TimeSpan Timeout => timeout;
+
     public IReadOnlyList<string> Endpoints => [.. channels.Select(c => c.Endpoint)];
 
     /// <summary>The endpoint that answered last.</summary>
@@ -75,6 +78,12 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>The invoker with the token of the calls so far, for a member that is asked by itself.</summary>
     public CallInvoker Sign(CallInvoker invoker) => login?.Sign(invoker) ?? invoker;
+
+    /// <summary>The token has expired: the next call gets a new one.</summary>
+    public void ForgetToken() => login?.Forget();
+
+    /// <summary>A client of the same user for other endpoints.</summary>
+    public NodeClient At(IReadOnlyList<string> endpoints) => new(endpoints, Tls, login, timeout, cancellationToken);
 
     public Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call) =>
         CallAsync(call, write: false);
@@ -152,7 +161,10 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    public static GrpcChannel Open(string endpoint, ClientTls tls)
+    /// <param name="endpoint">Where it connects.</param>
+    /// <param name="tls">With which certificates.</param>
+    /// <param name="pings">For calls without a deadline: a member that stays silent for about 20 s ends them.</param>
+    public static GrpcChannel Open(string endpoint, ClientTls tls, bool pings = false)
     {
         Uri address = new(Address(endpoint, tls));
         return GrpcChannel.ForAddress(
@@ -167,6 +179,9 @@ internal sealed class NodeClient : IDisposable
                 {
                     UseProxy = false,
                     ConnectTimeout = TimeSpan.FromSeconds(2),
+                    KeepAlivePingDelay = pings ? TimeSpan.FromSeconds(10) : System.Threading.Timeout.InfiniteTimeSpan,
+                    KeepAlivePingTimeout = TimeSpan.FromSeconds(10),
+                    KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
                     EnableMultipleHttp2Connections = true,
                     SslOptions = tls.Options(address.Host.Trim('[', ']')),
                 },
@@ -192,7 +207,7 @@ internal sealed class NodeClient : IDisposable
             );
     }
 
-    private bool IsSecure(string endpoint) =>
+    public bool IsSecure(string endpoint) =>
         Address(endpoint, Tls).StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
     private static string Address(string endpoint, ClientTls tls) =>
@@ -259,18 +274,16 @@ internal sealed class NodeClient : IDisposable
             );
     }
 
-    private async ValueTask<CallInvoker> InvokerAsync(GrpcChannel channel, string endpoint)
+    private ValueTask<CallInvoker> InvokerAsync(GrpcChannel channel, string endpoint) =>
+        InvokerAsync(channel, endpoint, new(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken));
+
+    /// <summary>The invoker of a channel with the user's token. The options are for the call that gets the token.</summary>
+    public async ValueTask<CallInvoker> InvokerAsync(GrpcChannel channel, string endpoint, CallOptions options)
     {
         CallInvoker invoker = channel.CreateCallInvoker();
         if (login is not null)
         {
-            await login
-                .EnterAsync(
-                    invoker,
-                    new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken),
-                    endpoint
-                )
-                .ConfigureAwait(false);
+            await login.EnterAsync(invoker, options, endpoint).ConfigureAwait(false);
         }
 
         return Sign(invoker);

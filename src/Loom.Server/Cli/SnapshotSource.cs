@@ -14,6 +14,7 @@ internal sealed class SnapshotSource(CommandSession session) : Stream
 {
     private AsyncServerStreamingCall<SnapshotResponse>? call;
     private ReadOnlyMemory<byte> blob;
+    private long received;
 
     public override bool CanRead => true;
 
@@ -46,10 +47,14 @@ internal sealed class SnapshotSource(CommandSession session) : Stream
         {
             if (await session.Client.NextAsync(call).ConfigureAwait(false) is not { } response)
             {
+                session.Progress.Show("verifying the backup", null, ProgressLine.Mebibytes(received));
                 return 0;
             }
 
             blob = response.Blob.Memory;
+            received += blob.Length;
+            double share = received / Math.Max(1.0, received + (double)response.RemainingBytes);
+            session.Progress.Show("backup", share, ProgressLine.Mebibytes(received));
         }
 
         int count = Math.Min(blob.Length, buffer.Length);

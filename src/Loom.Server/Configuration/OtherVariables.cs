@@ -20,12 +20,23 @@ internal static partial class OtherVariables
         "INSECURE_SKIP_TLS_VERIFY",
         "USER",
         "PASSWORD",
+        "CONTEXT",
     ];
 
     private static readonly string[] Known =
     [
         .. OfClients,
         "UNSUPPORTED_ARCH",
+        // What loom lock and loom watch tell their command, which may be loom again.
+        "LOCK_KEY",
+        "LOCK_LEASE",
+        "LOCK_REV",
+        "LOCK_REVISION",
+        "WATCH_EVENT_TYPE",
+        "WATCH_KEY",
+        "WATCH_PREVIOUS_VALUE",
+        "WATCH_REVISION",
+        "WATCH_VALUE",
         // Of our tests and benchmarks, which start nodes.
         "APP",
         "BENCH_DIR",

@@ -12,5 +12,13 @@ internal static class ExitCode
     public const int Unreachable = 6;
     public const int OutcomeUnknown = 7;
     public const int Unhealthy = 9;
+
+    // Far from the small numbers, because loom lock also passes on the exit code of its command.
+    public const int LockBusy = 75;
+    public const int LockLost = 76;
+
+    // As shells have them.
+    public const int ProgramNotStarted = 126;
+    public const int ProgramNotFound = 127;
     public const int Interrupted = 130;
 }

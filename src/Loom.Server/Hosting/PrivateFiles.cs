@@ -11,11 +11,22 @@ internal static class PrivateFiles
 {
     private const uint GroupAndOthers = 0x3F;
 
+    private static uint? inherited;
+
     public static void FromNowOn()
     {
         if (!OperatingSystem.IsWindows())
         {
-            _ = NativeCalls.SetFileMask(GroupAndOthers);
+            inherited = NativeCalls.SetFileMask(GroupAndOthers);
+        }
+    }
+
+    /// <summary>Before a program of the user is started: its files get the mode that the user expects.</summary>
+    public static void NoLonger()
+    {
+        if (inherited is { } mask)
+        {
+            _ = NativeCalls.SetFileMask(mask);
         }
     }
 }

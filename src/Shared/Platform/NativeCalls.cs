@@ -82,12 +82,41 @@ internal static unsafe partial class NativeCalls
     /// <summary>Every system but Windows.</summary>
     public static uint SetFileMask(uint mask) => !OperatingSystem.IsWindows() ? C.umask(mask) : throw Refused("umask");
 
+    /// <summary>The directory in which the kernel has one for each process.</summary>
+    public static string Processes => IsLinux ? "/proc/" : throw Refused("/proc");
+
+    /// <summary>Linux and macOS.</summary>
+    public static int Kill(int process, int signal) =>
+        IsLinux || IsMacOS ? C.kill(process, signal) : throw Refused("kill");
+
+    /// <summary>Linux and macOS. The action 0 is the default one. Returns the action before.</summary>
+    public static nint SetSignalAction(int signal, nint action) =>
+        IsLinux || IsMacOS ? C.signal(signal, action) : throw Refused("signal");
+
+    /// <summary>PR_SET_CHILD_SUBREAPER: a descendant whose parent ends becomes a child of this process.</summary>
+    public static int AdoptOrphans() => IsLinux ? C.prctl(36, 1, 0, 0, 0) : throw Refused("prctl");
+
+    /// <summary>Takes the exit code of a child that has ended, and does not wait (WNOHANG).</summary>
+    public static int Reap(int process) => IsLinux ? C.waitpid(process, null, 1) : throw Refused("waitpid");
+
+    /// <summary>The descriptor is a pipe or a socket whose other end is closed (POLLERR or POLLHUP).</summary>
+    public static bool IsBroken(int descriptor)
+    {
+        PollEntry entry = new(descriptor, 0, 0);
+        int ready = IsLinux ? C.poll(ref entry, 1, 0) : throw Refused("poll");
+        return ready > 0 && (entry.Happened & 0x18) != 0;
+    }
+
     private static PlatformNotSupportedException Refused(string call) =>
         new($"Loom has used {call}, which this system does not offer. This is a bug of Loom: please report it.");
 
     /// <summary>struct timespec.</summary>
     [StructLayout(LayoutKind.Sequential)]
     public readonly record struct TimeSpec(long Seconds, long Nanoseconds);
+
+    /// <summary>struct pollfd.</summary>
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct PollEntry(int Descriptor, short Wanted, short Happened);
 
     /// <summary>The C library, under its own names.</summary>
     private static partial class C
@@ -130,6 +159,22 @@ internal static unsafe partial class NativeCalls
 
         [LibraryImport("libc")]
         public static partial uint umask(uint mask);
+
+        [LibraryImport("libc")]
+        public static partial int kill(int process, int signal);
+
+        [LibraryImport("libc")]
+        public static partial nint signal(int signal, nint action);
+
+        // Variadic, as open is.
+        [LibraryImport("libc")]
+        public static partial int prctl(int option, nint second, nint third, nint fourth, nint fifth);
+
+        [LibraryImport("libc")]
+        public static partial int waitpid(int process, int* status, int options);
+
+        [LibraryImport("libc")]
+        public static partial int poll(ref PollEntry entry, nuint count, int milliseconds);
 
         [LibraryImport("libc", SetLastError = true)]
         public static partial int clock_gettime(int clock, out TimeSpec now);

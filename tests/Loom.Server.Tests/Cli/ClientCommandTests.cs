@@ -228,8 +228,8 @@ internal sealed class ClientCommandTests
     [TestCase("put a --lese=1 x", "error: unknown option --lese=1\nhint: did you mean --lease?\n")]
     [TestCase("gte a", "error: unknown command 'gte'\nhint: did you mean get?\n")]
     [TestCase(
-        "watch a --prefix",
-        "error: unknown command 'watch'\nhint: use etcdctl watch: a node speaks etcd's v3 API\n"
+        "elect a --listen",
+        "error: unknown command 'elect'\nhint: use etcdctl elect: a node speaks etcd's v3 API\n"
     )]
     [TestCase("get a --prefx", "error: unknown option --prefx\nhint: did you mean --prefix?\n")]
     [TestCase(
@@ -238,7 +238,7 @@ internal sealed class ClientCommandTests
     )]
     [TestCase(
         "member",
-        "error: 'member' needs a command\nhint: write one of: list, add, promote, demote, remove, replace, update\n"
+        "error: 'member' needs a command\nhint: write one of: list, add, promote, demote, remove, replace, update, wait, transfer-leadership\n"
     )]
     [TestCase("get a b c", "error: 'c' is one argument too many\nhint: loom get --help shows the usage\n")]
     [TestCase(

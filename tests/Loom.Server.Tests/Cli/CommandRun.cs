@@ -56,6 +56,9 @@ internal sealed record CommandRun(int Code, string Output, string Error)
             }
         }
 
+        // The contexts of the person who runs the tests stay out of reach.
+        start.Environment.Remove("HOME");
+        start.Environment.Remove("XDG_CONFIG_HOME");
         foreach ((string name, string value) in environment)
         {
             start.Environment[name] = value;

@@ -1,0 +1,192 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using Google.Protobuf;
+using Loom.Server.Cli.Following;
+using Loom.Server.Errors;
+using Loom.Server.Etcd.Protos;
+
+namespace Loom.Server.Cli.Locking;
+
+/// <summary><c>loom lease</c>. Ids are hexadecimal, as etcdctl and <c>loom put --lease</c> have them.</summary>
+internal static class LeaseCommands
+{
+    private const int CallsAtOnce = 32;
+
+    public static Command Create(CommandLineOptions common) =>
+        new("lease", "Grant, renew and show leases; a lease that ends deletes its keys")
+        {
+            Grant(common),
+            WithId(common, new("revoke", "End a lease now, and delete its keys"), RevokeAsync),
+            List(common),
+            WithId(common, new("show", "Show the time left and the keys") { Aliases = { "timetolive" } }, ShowAsync),
+            KeepAlive(common),
+        };
+
+    private static Command Grant(CommandLineOptions common)
+    {
+        Argument<string> time = new("ttl") { Description = "its time to live: seconds, or a duration such as 5m" };
+        Command command = new("grant", "Grant a lease, and show its id") { time };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            LeaseGrantRequest request = new() { TTL = OptionValues.Seconds("the time to live", parsed.GetValue(time)!) };
+            LeaseGrantResponse lease = await session
+                .Client.WriteAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call))
+                .ConfigureAwait(false);
+            Write(session.Data, lease.ID, LeaseKeeper.Text(lease.ID), json => json.WriteNumber("ttl", lease.TTL));
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static async Task RevokeAsync(ParseResult parsed, CommandSession session, long id)
+    {
+        LeaseRevokeResponse response = await session
+            .Client.WriteAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call))
+            .ConfigureAwait(false);
+        long revision = response.Header.Revision;
+        Write(session.Data, id, $"OK\t{revision}", json => json.WriteNumber("revision", revision));
+    }
+
+    private static Command List(CommandLineOptions common)
+    {
+        Option<long?> limit = new("--limit") { Description = "at most this many [1000]" };
+        Command command = new("list", "List the leases: id, seconds left, seconds granted") { limit };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            int most = (int)Math.Min(OptionValues.Positive(parsed, limit) ?? 1000, int.MaxValue);
+            LeaseLeasesResponse all = await session
+                .Client.ReadAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseLeasesAsync(new(), call))
+                .ConfigureAwait(false);
+            List<LeaseTimeToLiveResponse> leases = [];
+            foreach (long[] ids in all.Leases.Select(lease => lease.ID).Order().Take(most).Chunk(CallsAtOnce))
+            {
+                leases.AddRange(await Task.WhenAll(ids.Select(id => AskAsync(session, id, false))).ConfigureAwait(false));
+            }
+
+            // Some have ended meanwhile.
+            leases.RemoveAll(lease => lease.TTL < 0);
+            session.Data.Records(
+                "leases",
+                leases,
+                (json, lease) =>
+                {
+                    json.WriteString("id", LeaseKeeper.Text(lease.ID));
+                    Times(json, lease);
+                },
+                ["ID", "SECONDS LEFT", "GRANTED"],
+                lease => [LeaseKeeper.Text(lease.ID), Number(lease.TTL), Number(lease.GrantedTTL)]
+            );
+            if (all.Leases.Count > most)
+            {
+                session.Note($"note: these are {most} of {all.Leases.Count} leases; raise --limit to see more");
+            }
+
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static async Task ShowAsync(ParseResult parsed, CommandSession session, long id)
+    {
+        LeaseTimeToLiveResponse lease = await AskAsync(session, id, keys: true).ConfigureAwait(false);
+        if (lease.TTL < 0)
+        {
+            throw LeaseKeeper.NotFound(id);
+        }
+
+        if (session.Data.IsJson)
+        {
+            Write(session.Data, id, "", json =>
+            {
+                Times(json, lease);
+                json.WriteStartArray("keys");
+                foreach (ByteString key in lease.Keys)
+                {
+                    json.WriteStartObject();
+                    DataWriter.Bytes(json, "key", key);
+                    json.WriteEndObject();
+                }
+
+                json.WriteEndArray();
+            });
+            return;
+        }
+
+        session.Data.Fact("id", LeaseKeeper.Text(id));
+        session.Data.Fact("ttl", Number(lease.TTL));
+        session.Data.Fact("granted", Number(lease.GrantedTTL));
+        foreach (ByteString key in lease.Keys)
+        {
+            session.Data.Fact("key", DataWriter.Printable(key));
+        }
+    }
+
+    private static Command KeepAlive(CommandLineOptions common)
+    {
+        Option<bool> once = new("--once") { Description = "renew it once, and end" };
+        Command command = new("keep-alive", "Renew a lease until interrupted; exit code 3 when it has ended") { once };
+        return WithId(common, command, async (parsed, session, id) =>
+        {
+            using Failover members = new(session.Client);
+            LeaseKeeper keeper = new(members, id);
+            await keeper.RenewAsync(members.Timeout, session.CancellationToken).ConfigureAwait(false);
+            Renewed();
+            if (!parsed.GetValue(once))
+            {
+                await keeper.KeepAsync(Renewed, session.CancellationToken).ConfigureAwait(false);
+            }
+
+            void Renewed()
+            {
+                long seconds = (long)keeper.TimeToLive.TotalSeconds;
+                Write(session.Data, id, $"{LeaseKeeper.Text(id)}\t{seconds}", json => json.WriteNumber("ttl", seconds));
+                session.Context.Output.Flush();
+            }
+        });
+    }
+
+    private static Command WithId(
+        CommandLineOptions common,
+        Command command,
+        Func<ParseResult, CommandSession, long, Task> action
+    )
+    {
+        Argument<string> id = new("id") { Description = "the lease, in hexadecimal" };
+        command.Arguments.Add(id);
+        common.SetAction(command, async (parsed, session) =>
+        {
+            await action(parsed, session, KvOptions.Put.LeaseOf(parsed.GetValue(id))).ConfigureAwait(false);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Task<LeaseTimeToLiveResponse> AskAsync(CommandSession session, long id, bool keys) =>
+        session.Client.ReadAsync(
+            (invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id, Keys = keys }, call)
+        );
+
+    private static void Write(DataWriter data, long id, string line, Action<Utf8JsonWriter> more)
+    {
+        if (!data.IsJson)
+        {
+            data.Line(line);
+            return;
+        }
+
+        data.Json(json =>
+        {
+            json.WriteString("id", LeaseKeeper.Text(id));
+            more(json);
+        });
+    }
+
+    private static void Times(Utf8JsonWriter json, LeaseTimeToLiveResponse lease)
+    {
+        json.WriteNumber("ttl", lease.TTL);
+        json.WriteNumber("granted_ttl", lease.GrantedTTL);
+    }
+
+    private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
+}

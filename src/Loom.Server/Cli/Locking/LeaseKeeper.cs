@@ -1,0 +1,79 @@
+using Grpc.Core;
+using Loom.Server.Cli.Following;
+using Loom.Server.Errors;
+using Loom.Server.Etcd.Protos;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Locking;
+
+/// <summary>
+/// Renews a lease five times in each time to live, at any member that answers. It counts from when the last confirmed
+/// renewal was <em>sent</em>. The cluster counts from a later moment, so this side never believes for longer (F2).
+/// </summary>
+internal sealed class LeaseKeeper(Failover members, long id)
+{
+    private const int RenewalsPerLife = 5;
+
+    // Timers take no more than 24 days.
+    private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
+
+    private long confirmedAt;
+    private long seconds;
+
+    /// <summary>What the last renewal gave.</summary>
+    public TimeSpan TimeToLive => TimeSpan.FromSeconds(Volatile.Read(ref seconds));
+
+    /// <summary>When the last confirmed renewal was sent, by <see cref="MonotonicClock"/>.</summary>
+    public long ConfirmedAt => Volatile.Read(ref confirmedAt);
+
+    private TimeSpan Interval => Shorter(TimeToLive / RenewalsPerLife, LongestPause);
+
+    public static string Text(long id) => id.ToString("x16", System.Globalization.CultureInfo.InvariantCulture);
+
+    public static CommandException NotFound(long id) =>
+        new(
+            ExitCode.NotFound,
+            $"the lease {Text(id)} does not exist: it has ended, or was never granted",
+            "grant a new one with: loom lease grant SECONDS",
+            "LOOM1014"
+        );
+
+    /// <summary>Renews it once.</summary>
+    /// <exception cref="CommandException">It has ended, or no member renewed it in time.</exception>
+    public async Task RenewAsync(TimeSpan patience, CancellationToken cancellationToken)
+    {
+        // A member that hangs must leave time to ask the others.
+        TimeSpan eachTry = seconds == 0 ? members.Timeout : Shorter(Interval, members.Timeout);
+        (long sent, long granted) = await members
+            .RunAsync(TryAsync, eachTry, patience, cancellationToken)
+            .ConfigureAwait(false);
+        Volatile.Write(ref seconds, granted > 0 ? granted : throw NotFound(id));
+        Volatile.Write(ref confirmedAt, sent);
+    }
+
+    /// <summary>Goes on after the first renewal, until it is cancelled or fails as <see cref="RenewAsync"/> does.</summary>
+    public async Task KeepAsync(Action renewed, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            TimeSpan pause = Interval - Failover.Since(ConfirmedAt);
+            await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
+            await RenewAsync(TimeToLive + Failover.Patience, cancellationToken).ConfigureAwait(false);
+            renewed();
+        }
+    }
+
+    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+
+    private async Task<(long Sent, long Seconds)> TryAsync(CallInvoker invoker, CallOptions options)
+    {
+        long sent = MonotonicClock.Nanoseconds;
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call = new Lease.LeaseClient(
+            invoker
+        ).LeaseKeepAlive(options);
+        await Failover.SendAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = id }).ConfigureAwait(false);
+        return await call.ResponseStream.MoveNext().ConfigureAwait(false)
+            ? (sent, call.ResponseStream.Current.TTL)
+            : throw new RpcException(new Status(StatusCode.Unavailable, "the member did not renew the lease"));
+    }
+}

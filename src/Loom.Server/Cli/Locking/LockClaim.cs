@@ -1,0 +1,170 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.Server.Cli.Following;
+using Loom.Server.Errors;
+using Loom.Server.Etcd.Protos;
+
+namespace Loom.Server.Cli.Locking;
+
+/// <summary>
+/// A place in the queue of a lock, by etcd's recipe: the key NAME/hex(lease), in the order of create revisions. Each
+/// step may be repeated at another member. The service v3lock would not allow that: a member takes the key back when
+/// the call breaks.
+/// </summary>
+internal sealed class LockClaim(Failover members, string name)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Drawn here, so that a grant whose answer was lost can be repeated and revoked.</summary>
+    public long LeaseId { get; } = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
+
+    public string KeyText => string.Create(CultureInfo.InvariantCulture, $"{name}/{LeaseId:x}");
+
+    /// <summary>The create revision of the key: greater than that of every earlier holder.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>The revision at which the key was last seen to exist.</summary>
+    public long SeenAt { get; private set; }
+
+    private ByteString Key => ByteString.CopyFromUtf8(KeyText);
+
+    public async Task GrantAsync(long seconds, CancellationToken cancellationToken)
+    {
+        try
+        {
+            LeaseGrantRequest request = new() { ID = LeaseId, TTL = seconds };
+            await members
+                .CallAsync(
+                    (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call),
+                    members.Timeout,
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
+        }
+        catch (CommandException exception) when (exception.Code == "LOOM1030")
+        {
+            // An earlier try has granted it.
+        }
+    }
+
+    public async Task EnterAsync(CancellationToken cancellationToken)
+    {
+        RequestOp read = new() { RequestRange = new RangeRequest { Key = Key } };
+        TxnResponse entered = await TransactAsync(
+                new TxnRequest
+                {
+                    Compare = { CreatedAt(0) },
+                    Success = { new RequestOp { RequestPut = new PutRequest { Key = Key, Lease = LeaseId } } },
+                    Failure = { read },
+                },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        Revision = entered.Succeeded
+            ? entered.Header.Revision
+            : entered.Responses[0].ResponseRange.Kvs[0].CreateRevision;
+    }
+
+    /// <summary>The key just before this one in the queue; null: this claim holds the lock.</summary>
+    /// <exception cref="CommandException">The claim's own key is gone.</exception>
+    public async Task<ByteString?> FindEarlierAsync(CancellationToken cancellationToken)
+    {
+        (ByteString first, ByteString end) = KvOptions.Range(name + "/", null, prefix: true, fromKey: false);
+        RangeRequest earlier = new()
+        {
+            Key = first,
+            RangeEnd = end,
+            MaxCreateRevision = Revision - 1,
+            SortTarget = RangeRequest.Types.SortTarget.Create,
+            SortOrder = RangeRequest.Types.SortOrder.Descend,
+            Limit = 1,
+            KeysOnly = true,
+        };
+        TxnResponse answer = await TransactAsync(
+                new TxnRequest { Compare = { CreatedAt(Revision) }, Success = { new RequestOp { RequestRange = earlier } } },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        SeenAt = answer.Succeeded
+            ? answer.Header.Revision
+            : throw new CommandException(
+                ExitCode.LockLost,
+                $"the place in the queue of the lock {name} is lost: its key was deleted, or its lease has ended",
+                "no command was run; run loom lock again"
+            );
+        return answer.Responses[0].ResponseRange.Kvs.FirstOrDefault()?.Key;
+    }
+
+    /// <summary>Returns when a key is deleted after <see cref="SeenAt"/>, or when a compaction hides whether it was.</summary>
+    public async Task WaitForDeleteAsync(ByteString key, CancellationToken cancellationToken)
+    {
+        using EventFeed feed = new(members, new WatchCreateRequest { Key = key, StartRevision = SeenAt + 1 });
+        try
+        {
+            while ((await feed.ReadAsync(cancellationToken).ConfigureAwait(false)).All(EventText.IsPut)) { }
+        }
+        catch (HistoryGoneException)
+        {
+            // The caller looks at the queue again.
+        }
+    }
+
+    /// <summary>Returns when the holder's own key is gone. While no member tells, it tries on: the lease decides then.</summary>
+    public async Task WaitForLossAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            try
+            {
+                await WaitForDeleteAsync(Key, cancellationToken).ConfigureAwait(false);
+                await FindEarlierAsync(cancellationToken).ConfigureAwait(false);
+            }
+            catch (CommandException exception) when (exception.ExitCode == ExitCode.LockLost)
+            {
+                return;
+            }
+            catch (CommandException)
+            {
+                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Ends the lease, and with it the claim. False: no member confirmed it in one round.</summary>
+    public async Task<bool> ReleaseAsync()
+    {
+        try
+        {
+            await members
+                .CallAsync(
+                    (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = LeaseId }, call),
+                    TimeSpan.Zero,
+                    CancellationToken.None
+                )
+                .ConfigureAwait(false);
+            return true;
+        }
+        catch (CommandException exception)
+        {
+            return exception.ExitCode == ExitCode.NotFound;
+        }
+    }
+
+    private Compare CreatedAt(long revision) =>
+        new()
+        {
+            Key = Key,
+            Target = Compare.Types.CompareTarget.Create,
+            Result = Compare.Types.CompareResult.Equal,
+            CreateRevision = revision,
+        };
+
+    private Task<TxnResponse> TransactAsync(TxnRequest request, CancellationToken cancellationToken) =>
+        members.CallAsync(
+            (CallInvoker invoker, CallOptions call) => new KV.KVClient(invoker).TxnAsync(request, call),
+            Failover.Patience,
+            cancellationToken
+        );
+}

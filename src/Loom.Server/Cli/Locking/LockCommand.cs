@@ -1,0 +1,53 @@
+using System.CommandLine;
+using Loom.Server.Cli.Processes;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Locking;
+
+/// <summary><c>loom lock NAME -- COMMAND</c>: its options. <see cref="LockRun"/> does the work.</summary>
+internal static class LockCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> name = new("name") { Description = "the lock; etcdctl lock and LoomLock share its queue" };
+        Option<string> time = new("--ttl")
+        {
+            HelpName = "seconds",
+            DefaultValueFactory = _ => "10",
+            Description = "how long the lock outlives a holder that has failed",
+        };
+        Option<string?> wait = new("--wait")
+        {
+            HelpName = "duration",
+            Description = "give up with exit code 75 if the lock is not free within this time [no limit]",
+        };
+        Option<bool> noWait = new("--no-wait") { Description = "give up with exit code 75 if the lock is not free" };
+        Command command = new("lock", "Run a command while holding a lock; exit code 76 when the lock is lost")
+        {
+            name,
+            time,
+            wait,
+            noWait,
+        };
+        new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(command);
+        common.SetAction(command, async (parsed, session) =>
+        {
+            (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 1, "loom lock NAME -- COMMAND");
+            TimeSpan? patience = OptionValues.Duration(parsed, wait);
+            if (own[0].Length == 0)
+            {
+                throw new CommandException(ExitCode.Usage, "the name of the lock is empty", "write a name such as deploy");
+            }
+
+            if (patience is not null && parsed.GetValue(noWait))
+            {
+                throw new CommandException(ExitCode.Usage, "--wait and --no-wait exclude each other", "leave one out");
+            }
+
+            long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
+            using LockRun run = new(session, own[0], program);
+            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : patience).ConfigureAwait(false);
+        });
+        return command;
+    }
+}

@@ -1,0 +1,182 @@
+using System.Globalization;
+using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Processes;
+using Loom.Server.Errors;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Locking;
+
+/// <summary>One run of <c>loom lock</c>: take a lease, wait in the queue, run the command, release.</summary>
+internal sealed class LockRun : IDisposable
+{
+    private const string LeaseVariable = "LOOM_LOCK_LEASE";
+
+    private readonly CommandSession session;
+    private readonly string name;
+    private readonly Executable? program;
+    private readonly Failover members;
+    private readonly LockClaim claim;
+    private readonly Signals signals;
+    private readonly CancellationTokenSource over = new();
+    private Task keeping = Task.CompletedTask;
+    private Task keyGone = Task.CompletedTask;
+    private bool mayRelease = true;
+
+    public LockRun(CommandSession session, string name, Executable? program)
+    {
+        this.session = session;
+        this.name = name;
+        this.program = program;
+        members = new Failover(session.Client);
+        claim = new LockClaim(members, name);
+        signals = new Signals(session);
+    }
+
+    /// <param name="seconds">The lease's time to live.</param>
+    /// <param name="patience">How long to wait for earlier holders; null: without a limit.</param>
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync(long seconds, TimeSpan? patience)
+    {
+        try
+        {
+            await claim.GrantAsync(seconds, signals.Stop).ConfigureAwait(false);
+            using Failover renewing = members.Fork();
+            try
+            {
+                return await RunAsync(new LeaseKeeper(renewing, claim.LeaseId), patience).ConfigureAwait(false);
+            }
+            finally
+            {
+                await over.CancelAsync().ConfigureAwait(false);
+                await Task.WhenAll(keeping, keyGone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (!mayRelease || !await claim.ReleaseAsync().ConfigureAwait(false))
+                {
+                    session.Note($"note: the lock {name} was not released; it is free when its lease ends");
+                }
+            }
+        }
+        catch (OperationCanceledException) when (signals.Stop.IsCancellationRequested)
+        {
+            return signals.ExitCode;
+        }
+    }
+
+    public void Dispose()
+    {
+        signals.Dispose();
+        members.Dispose();
+        over.Dispose();
+    }
+
+    private async Task<int> RunAsync(LeaseKeeper lease, TimeSpan? patience)
+    {
+        using ProcessFamily? family = program is null
+            ? null
+            : new ProcessFamily(session.Context, $"{LeaseVariable}={LeaseKeeper.Text(claim.LeaseId)}");
+        await lease.RenewAsync(members.Timeout, signals.Stop).ConfigureAwait(false);
+        keeping = lease.KeepAsync(static () => { }, over.Token);
+        await claim.EnterAsync(signals.Stop).ConfigureAwait(false);
+        await WaitForTurnAsync(lease, patience).ConfigureAwait(false);
+
+        long wonAt = claim.SeenAt;
+        keyGone = claim.WaitForLossAsync(over.Token);
+        LockHold hold = new(lease, keeping, keyGone);
+        return family is null
+            ? await HoldAsync(hold).ConfigureAwait(false)
+            : await RunCommandAsync(hold, family, wonAt).ConfigureAwait(false);
+    }
+
+    private async Task WaitForTurnAsync(LeaseKeeper lease, TimeSpan? patience)
+    {
+        using CancellationTokenSource waiting = CancellationTokenSource.CreateLinkedTokenSource(signals.Stop);
+        Google.Protobuf.ByteString? earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
+        if (earlier is not null && patience == TimeSpan.Zero)
+        {
+            throw Busy($"the lock {name} has another holder");
+        }
+
+        if (earlier is not null)
+        {
+            session.Note($"note: waiting for the lock {name}");
+            waiting.CancelAfter(patience ?? Timeout.InfiniteTimeSpan);
+        }
+
+        try
+        {
+            // After an outage, the command begins only when the lease was renewed again.
+            while (earlier is not null || Failover.Since(lease.ConfirmedAt) > lease.TimeToLive / 2)
+            {
+                await (
+                    keeping.IsCompleted ? keeping
+                    : earlier is null ? Task.Delay(100, waiting.Token)
+                    : claim.WaitForDeleteAsync(earlier, waiting.Token)
+                ).ConfigureAwait(false);
+                earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (!signals.Stop.IsCancellationRequested)
+        {
+            throw Busy($"the lock {name} was not free within {GoDuration.Write(patience.GetValueOrDefault())}");
+        }
+    }
+
+    private async Task<int> HoldAsync(LockHold hold)
+    {
+        if (session.Data.IsJson)
+        {
+            session.Data.Json(json =>
+            {
+                json.WriteString("key", claim.KeyText);
+                json.WriteNumber("revision", claim.Revision);
+                json.WriteString("lease", LeaseKeeper.Text(claim.LeaseId));
+            });
+        }
+        else
+        {
+            session.Data.Line($"{claim.KeyText}\t{claim.Revision}");
+        }
+
+        await session.Context.Output.FlushAsync(CancellationToken.None).ConfigureAwait(false);
+        return await hold.WaitAsync(Task.Delay(Timeout.Infinite, signals.Stop)).ConfigureAwait(false) is { } loss
+            ? throw Lost(loss, "stop the work that needs the lock")
+            : ExitCode.Ok;
+    }
+
+    private async Task<int> RunCommandAsync(LockHold hold, ProcessFamily family, long wonAt)
+    {
+        Dictionary<string, string?> variables = new()
+        {
+            ["LOOM_LOCK_KEY"] = claim.KeyText,
+            ["LOOM_LOCK_REVISION"] = claim.Revision.ToString(CultureInfo.InvariantCulture),
+            [LeaseVariable] = LeaseKeeper.Text(claim.LeaseId),
+
+            // As etcdctl sets them: its revision is that at which the lock was won.
+            ["ETCD_LOCK_KEY"] = claim.KeyText,
+            ["ETCD_LOCK_REV"] = wonAt.ToString(CultureInfo.InvariantCulture),
+        };
+        signals.Stop.ThrowIfCancellationRequested();
+        using ChildProcess child = ChildProcess.Start(program!, variables, input: null, session.Context);
+        mayRelease = false;
+        family.Begin(child);
+        using IDisposable passing = signals.PassTo(child);
+        string? loss = await hold.WaitAsync(child.Exited).ConfigureAwait(false);
+
+        // A command that ends by itself may leave a daemon behind on purpose. One that was interrupted leaves work.
+        bool isFinished =
+            loss is null && !signals.Stop.IsCancellationRequested && await child.Exited.ConfigureAwait(false) <= 128;
+        mayRelease = isFinished || await hold.StopAsync(family).ConfigureAwait(false);
+        return !mayRelease
+                ? throw Lost(
+                    loss ?? "its command was interrupted",
+                    $"a process of {program!.Name} could not be killed, and runs without the lock; stop it now"
+                )
+            : loss is not null ? throw Lost(loss, $"{program!.Name} was stopped; check what it left unfinished")
+            : await child.Exited.ConfigureAwait(false);
+    }
+
+    private CommandException Lost(string why, string fix) =>
+        new(ExitCode.LockLost, $"the lock {name} is lost: {why}", fix);
+
+    private CommandException Busy(string problem) =>
+        new(ExitCode.LockBusy, problem, $"no command was run; loom get {name}/ --prefix --sort-by CREATE shows the queue");
+}

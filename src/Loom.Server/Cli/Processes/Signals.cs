@@ -1,0 +1,115 @@
+using System.Runtime.InteropServices;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Processes;
+
+/// <summary>Takes the signals that would end loom, so that a command can clean up, and passes them on to its child.</summary>
+internal sealed class Signals : IDisposable
+{
+    public const int Kill = 9;
+    public const int Terminate = 15;
+    private const int HangUp = 1;
+    private const int Interrupt = 2;
+    private const int Quit = 3;
+    private const int LinuxUser1 = 10;
+    private const int LinuxUser2 = 12;
+
+    private readonly List<PosixSignalRegistration> registrations = [];
+    private readonly CancellationTokenSource stop;
+    private readonly Lock gate = new();
+    private ChildProcess? child;
+    private int received;
+
+    /// <param name="session">Its cancellation counts as an interrupt.</param>
+    /// <param name="isWanted">False: signals keep their usual effect.</param>
+    public Signals(CommandSession session, bool isWanted = true)
+    {
+        stop = CancellationTokenSource.CreateLinkedTokenSource(session.CancellationToken);
+        Stop = stop.Token;
+        if (!isWanted || !session.Context.OwnsProcess)
+        {
+            return;
+        }
+
+        Take(PosixSignal.SIGHUP, HangUp);
+        Take(PosixSignal.SIGINT, Interrupt);
+        Take(PosixSignal.SIGQUIT, Quit);
+        Take(PosixSignal.SIGTERM, Terminate);
+        if (NativeCalls.IsLinux)
+        {
+            Take((PosixSignal)LinuxUser1, LinuxUser1);
+            Take((PosixSignal)LinuxUser2, LinuxUser2);
+        }
+    }
+
+    /// <summary>Cancelled by the first signal that asks for the end.</summary>
+    public CancellationToken Stop { get; }
+
+    /// <summary>As a shell reports a program that this signal ended.</summary>
+    public int ExitCode => 128 + (Volatile.Read(ref received) is > 0 and int number ? number : Interrupt);
+
+    /// <summary>The child gets the signals until the result is disposed, and one that came while it was started.</summary>
+    public IDisposable PassTo(ChildProcess process)
+    {
+        lock (gate)
+        {
+            child = process;
+            if (received != 0)
+            {
+                process.Signal(received);
+            }
+        }
+
+        return new Passing(this);
+    }
+
+    public void Dispose()
+    {
+        registrations.ForEach(registration => registration.Dispose());
+        lock (gate)
+        {
+            // A handler that runs just now must not cancel a disposed source.
+            registrations.Clear();
+            stop.Dispose();
+        }
+    }
+
+    private void Take(PosixSignal signal, int number) =>
+        registrations.Add(
+            PosixSignalRegistration.Create(signal, context =>
+            {
+                context.Cancel = true;
+                Handle(number);
+            })
+        );
+
+    private void Handle(int number)
+    {
+        // A terminal sends Ctrl-C to the child as well. Many programs take a second one as "stop without cleaning up".
+        bool childHasIt = number is Interrupt or Quit && ProcessTable.IsInForeground();
+        lock (gate)
+        {
+            if (!childHasIt)
+            {
+                child?.Signal(number);
+            }
+
+            if (number is not (LinuxUser1 or LinuxUser2) && received == 0 && registrations.Count > 0)
+            {
+                received = number;
+                _ = stop.CancelAsync();
+            }
+        }
+    }
+
+    private sealed class Passing(Signals signals) : IDisposable
+    {
+        public void Dispose()
+        {
+            lock (signals.gate)
+            {
+                signals.child = null;
+            }
+        }
+    }
+}
