@@ -39,6 +39,25 @@ public static partial class LoomBackup
         long revisionBump = DefaultRevisionBump,
         bool dryRun = false,
         CancellationToken cancellationToken = default
+    ) => Restore(path, options, revisionBump, dryRun, null, cancellationToken);
+
+    /// <summary>As the other overload, and reports how far it has come.</summary>
+    /// <param name="path">The backup.</param>
+    /// <param name="options">As the member will be opened with.</param>
+    /// <param name="revisionBump">By how much the revision is raised.</param>
+    /// <param name="dryRun">Only verifies, and says what it would do.</param>
+    /// <param name="progress">Hears the share of the work that is done, from 0 to 1, on the calling thread. The first
+    /// half verifies the backup, and the second half writes the directory. Null: no reports.</param>
+    /// <param name="cancellationToken">Ends it; what was made is removed.</param>
+    /// <exception cref="LoomException">As the other overload.</exception>
+    /// <exception cref="IOException">As the other overload.</exception>
+    public static LoomRestoreReport Restore(
+        string path,
+        LoomOptions options,
+        long revisionBump,
+        bool dryRun,
+        IProgress<double>? progress,
+        CancellationToken cancellationToken
     )
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -51,11 +70,13 @@ public static partial class LoomBackup
                 throw Faults.TargetExists(copy.DataDirectory);
             }
 
-            InspectedBackup backup = Inspect(path, cancellationToken);
+            double work = Math.Max(1, new FileInfo(path).Length) * (dryRun ? 1.0 : 2.0);
+            void Report(long bytes) => progress?.Report(Math.Min(1, bytes / work));
+            InspectedBackup backup = Inspect(path, Report, cancellationToken);
             StateHeader header = Raise(backup, revisionBump);
             if (!dryRun)
             {
-                Make(path, copy, backup, header, revisionBump, cancellationToken);
+                Make(path, copy, backup, header, revisionBump, bytes => Report(backup.Report.Bytes + bytes), cancellationToken);
             }
 
             return new LoomRestoreReport
@@ -76,12 +97,12 @@ public static partial class LoomBackup
         }
     }
 
-    private static InspectedBackup Inspect(string path, CancellationToken cancellationToken)
+    private static InspectedBackup Inspect(string path, Action<long> read, CancellationToken cancellationToken)
     {
         using FileStream file = OpenToRead(path);
         try
         {
-            return BackupInspection.Run(path, file, cancellationToken);
+            return BackupInspection.Run(path, file, read, cancellationToken);
         }
         catch (RaftException fault)
         {
@@ -120,6 +141,7 @@ public static partial class LoomBackup
         InspectedBackup backup,
         StateHeader header,
         long bump,
+        Action<long> read,
         CancellationToken cancellationToken
     )
     {
@@ -135,7 +157,7 @@ public static partial class LoomBackup
             // it is there, which the cluster makes when it forms (S3).
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
             using IStateInstallation installation = machine.BeginInstall(restoration.At, header.Encode());
-            Fill(installation, path, backup, isRaised: bump != 0, cancellationToken);
+            Fill(installation, path, backup, isRaised: bump != 0, read, cancellationToken);
             installation.Complete();
         }
 
@@ -147,6 +169,7 @@ public static partial class LoomBackup
         string path,
         InspectedBackup backup,
         bool isRaised,
+        Action<long> read,
         CancellationToken cancellationToken
     )
     {
@@ -157,6 +180,7 @@ public static partial class LoomBackup
         while (reader.Next() is { } chunk)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            read(reader.Position);
             if (isRaised)
             {
                 intake.Take(chunk);

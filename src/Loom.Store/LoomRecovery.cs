@@ -53,7 +53,7 @@ public static class LoomRecovery
 
     /// <summary>
     /// Writes the state at the end of the best directory's log to a backup, and restores that into a new data directory
-    /// (<see cref="LoomBackup.Restore"/>). The new cluster has a later epoch, and another one than a cluster that is made
+    /// (<see cref="LoomBackup.Restore(string, LoomOptions, long, bool, CancellationToken)"/>). The new cluster has a later epoch, and another one than a cluster that is made
     /// of another member's directory. Killed at any moment, it can be called again: it then goes on with a whole backup,
     /// and makes the new directory anew.
     /// </summary>
@@ -67,7 +67,7 @@ public static class LoomRecovery
     /// </param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
     /// anything, except what an interrupted call left.</param>
-    /// <param name="revisionBump">As <see cref="LoomBackup.Restore"/> takes it.</param>
+    /// <param name="revisionBump">As <see cref="LoomBackup.Restore(string, LoomOptions, long, bool, CancellationToken)"/> takes it.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <exception cref="LoomException">TargetExists: the directory or the backup holds something else. CannotOpen: the
     /// plan has an obstacle (<see cref="LoomRecoveryPlan.Obstacle"/>), the directory has changed, or a member runs in

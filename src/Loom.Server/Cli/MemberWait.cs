@@ -100,6 +100,12 @@ internal sealed class MemberWait(CommandSession session, string name)
 
         target ??= view.CommitIndex;
         ClusterStatusResponse? own = await StatusCommand.OwnAsync(member, view, session).ConfigureAwait(false);
+        if (own is null && leader is null && member is { Role: "voter", Missing: false } && named.Length == 1)
+        {
+            // Neither has a client port. The leader tells the others which voters are behind.
+            return member;
+        }
+
         return Judge(member, own, isReplacing: named.Length > 1);
     }
 

@@ -44,6 +44,9 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
         }
     }
 
+    /// <summary>For work that reports its share itself.</summary>
+    public IProgress<double> Of(string step) => new Step(this, step);
+
     /// <summary>Removes the line. Call it before anything else is written to the terminal.</summary>
     public void Clear()
     {
@@ -60,4 +63,10 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
 
     private static string Bar(double share) =>
         $" [{new string('#', (int)(share * Cells)).PadRight(Cells, '-')}] {(int)(share * 100), 3}%";
+
+    // Not Progress<T>: it reports later, on another thread, perhaps after the line was cleared.
+    private sealed class Step(ProgressLine line, string step) : IProgress<double>
+    {
+        public void Report(double value) => line.Show(step, value);
+    }
 }

@@ -55,9 +55,10 @@ internal static class RestoreCommand
             bool dry = parsed.GetValue(dryRun);
             LoomRestoreReport report = await LocalFiles
                 .RunAsync(() =>
-                    LoomBackup.Restore(path, options, parsed.GetValue(bump), dry, session.CancellationToken)
+                    LoomBackup.Restore(path, options, parsed.GetValue(bump), dry, session.Progress.Of("restore"), session.CancellationToken)
                 )
                 .ConfigureAwait(false);
+            session.Progress.Clear();
             Write(session.Data, report, dry);
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;

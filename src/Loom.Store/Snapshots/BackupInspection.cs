@@ -17,9 +17,13 @@ internal sealed class BackupInspection : IStateSink
     /// <summary>What a whole archive holds.</summary>
     /// <exception cref="RaftException">CannotOpen: of a newer version. Corruption: damaged.</exception>
     public static InspectedBackup Run(string path, Stream source, CancellationToken cancellationToken) =>
-        new BackupInspection().Inspect(path, source, cancellationToken);
+        Run(path, source, null, cancellationToken);
 
-    private InspectedBackup Inspect(string path, Stream source, CancellationToken cancellationToken)
+    /// <summary>The same. After each chunk, <paramref name="read"/> hears how many bytes were read.</summary>
+    public static InspectedBackup Run(string path, Stream source, Action<long>? read, CancellationToken cancellationToken) =>
+        new BackupInspection().Inspect(path, source, read, cancellationToken);
+
+    private InspectedBackup Inspect(string path, Stream source, Action<long>? read, CancellationToken cancellationToken)
     {
         using BackupReader reader = new(source);
         StateIntake intake = new(reader.Header, this);
@@ -27,6 +31,7 @@ internal sealed class BackupInspection : IStateSink
         {
             cancellationToken.ThrowIfCancellationRequested();
             intake.Take(chunk);
+            read?.Invoke(reader.Position);
         }
 
         intake.Complete();

@@ -17,6 +17,7 @@ internal sealed class CompletionTests
     [TestCase("serve --data-d", "--data-dir")]
     [TestCase("serve --endp", "")]
     [TestCase("backup ", "")]
+    [TestCase("explain LOOM107", "LOOM1070 LOOM1071 LOOM1072")]
     [TestCase("put -- --pre", "")]
     public async Task The_program_offers_what_may_follow(string line, string expected)
     {

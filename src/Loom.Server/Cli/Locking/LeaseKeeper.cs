@@ -17,14 +17,19 @@ internal sealed class LeaseKeeper(Failover members, long id)
     // Timers take no more than 24 days.
     private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
 
+    // A try may have to connect and log in first.
+    private static readonly TimeSpan ShortestTry = TimeSpan.FromSeconds(1);
+
     private long confirmedAt;
     private long seconds;
 
     /// <summary>What the last renewal gave.</summary>
     public TimeSpan TimeToLive => TimeSpan.FromSeconds(Volatile.Read(ref seconds));
 
-    /// <summary>When the last confirmed renewal was sent, by <see cref="MonotonicClock"/>.</summary>
-    public long ConfirmedAt => Volatile.Read(ref confirmedAt);
+    /// <summary>The share of its time to live that has passed since the last confirmed renewal was sent.</summary>
+    public double Used => Age / TimeToLive;
+
+    private TimeSpan Age => Failover.Since(Volatile.Read(ref confirmedAt));
 
     private TimeSpan Interval => Shorter(TimeToLive / RenewalsPerLife, LongestPause);
 
@@ -43,7 +48,7 @@ internal sealed class LeaseKeeper(Failover members, long id)
     public async Task RenewAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
         // A member that hangs must leave time to ask the others.
-        TimeSpan eachTry = seconds == 0 ? members.Timeout : Shorter(Interval, members.Timeout);
+        TimeSpan eachTry = seconds == 0 ? members.Timeout : Shorter(Interval > ShortestTry ? Interval : ShortestTry, members.Timeout);
         (long sent, long granted) = await members
             .RunAsync(TryAsync, eachTry, patience, cancellationToken)
             .ConfigureAwait(false);
@@ -56,7 +61,7 @@ internal sealed class LeaseKeeper(Failover members, long id)
     {
         while (true)
         {
-            TimeSpan pause = Interval - Failover.Since(ConfirmedAt);
+            TimeSpan pause = Interval - Age;
             await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
             await RenewAsync(TimeToLive + Failover.Patience, cancellationToken).ConfigureAwait(false);
             renewed();

@@ -1,5 +1,6 @@
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Processes;
+using Loom.Shared;
 
 namespace Loom.Server.Cli.Locking;
 
@@ -7,10 +8,10 @@ namespace Loom.Server.Cli.Locking;
 /// Says whether a lock is still held, and stops the command when it is not. Times are shares of the lease's time to
 /// live, counted from the last confirmed renewal. The lock can pass to another holder at 1.
 /// </summary>
-/// <param name="lease">Gives the times.</param>
+/// <param name="used">Gives that share.</param>
 /// <param name="keeping">Ends when the lease cannot be renewed any more.</param>
 /// <param name="keyGone">Ends when the lock's key is deleted.</param>
-internal sealed class LockHold(LeaseKeeper lease, Task keeping, Task keyGone)
+internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
 {
     private const double TerminateAt = 0.7;
 
@@ -25,7 +26,7 @@ internal sealed class LockHold(LeaseKeeper lease, Task keeping, Task keyGone)
     public string? Loss =>
         keyGone.IsCompleted ? "its key was deleted, or its lease has ended"
         : keeping.Exception?.InnerException is { } failure ? failure.Message
-        : Failover.Since(lease.ConfirmedAt) >= lease.TimeToLive * TerminateAt ? "no member renewed its lease in time"
+        : used() >= TerminateAt ? "no member renewed its lease in time"
         : null;
 
     /// <summary>Waits until the work ends or the lock is lost.</summary>
@@ -49,11 +50,11 @@ internal sealed class LockHold(LeaseKeeper lease, Task keeping, Task keyGone)
     /// <returns>False: a process has survived, so the lock must not be released early.</returns>
     public async Task<bool> StopAsync(ProcessFamily family)
     {
-        long began = Shared.MonotonicClock.Nanoseconds;
+        long began = MonotonicClock.Nanoseconds;
         bool HasTime() =>
             !keyGone.IsCompleted
             && !keeping.IsCompleted
-            && Failover.Since(lease.ConfirmedAt) < lease.TimeToLive * KillAt
+            && used() < KillAt
             && Failover.Since(began) < Grace;
 
         if (HasTime())
@@ -67,7 +68,7 @@ internal sealed class LockHold(LeaseKeeper lease, Task keeping, Task keyGone)
         }
 
         // Again and again, because a process may start another one just before it is killed.
-        for (began = Shared.MonotonicClock.Nanoseconds; Failover.Since(began) < Grace; )
+        for (began = MonotonicClock.Nanoseconds; Failover.Since(began) < Grace; )
         {
             family.Signal(Signals.Kill);
             if (!family.Lives)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Google.Protobuf;
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;
@@ -80,7 +81,7 @@ internal sealed class LockRun : IDisposable
 
         long wonAt = claim.SeenAt;
         keyGone = claim.WaitForLossAsync(over.Token);
-        LockHold hold = new(lease, keeping, keyGone);
+        LockHold hold = new(() => lease.Used, keeping, keyGone);
         return family is null
             ? await HoldAsync(hold).ConfigureAwait(false)
             : await RunCommandAsync(hold, family, wonAt).ConfigureAwait(false);
@@ -89,7 +90,7 @@ internal sealed class LockRun : IDisposable
     private async Task WaitForTurnAsync(LeaseKeeper lease, TimeSpan? patience)
     {
         using CancellationTokenSource waiting = CancellationTokenSource.CreateLinkedTokenSource(signals.Stop);
-        Google.Protobuf.ByteString? earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
+        ByteString? earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
         if (earlier is not null && patience == TimeSpan.Zero)
         {
             throw Busy($"the lock {name} has another holder");
@@ -104,7 +105,7 @@ internal sealed class LockRun : IDisposable
         try
         {
             // After an outage, the command begins only when the lease was renewed again.
-            while (earlier is not null || Failover.Since(lease.ConfirmedAt) > lease.TimeToLive / 2)
+            while (earlier is not null || lease.Used > 0.5)
             {
                 await (
                     keeping.IsCompleted ? keeping
