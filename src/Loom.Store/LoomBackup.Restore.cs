@@ -76,7 +76,15 @@ public static partial class LoomBackup
             StateHeader header = Raise(backup, revisionBump);
             if (!dryRun)
             {
-                Make(path, copy, backup, header, revisionBump, bytes => Report(backup.Report.Bytes + bytes), cancellationToken);
+                Make(
+                    path,
+                    copy,
+                    backup,
+                    header,
+                    revisionBump,
+                    bytes => Report(backup.Report.Bytes + bytes),
+                    cancellationToken
+                );
             }
 
             return new LoomRestoreReport

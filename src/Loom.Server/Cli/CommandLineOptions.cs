@@ -137,7 +137,9 @@ internal sealed class CommandLineOptions
             Cacert = ContextChoice.Text(parsed.GetValue(cacert)),
             Cert = ContextChoice.Text(parsed.GetValue(cert)),
             Key = ContextChoice.Text(parsed.GetValue(key)),
-            InsecureSkipTlsVerify = parsed.GetResult(skipVerify) is { Implicit: false } ? parsed.GetValue(skipVerify) : null,
+            InsecureSkipTlsVerify = parsed.GetResult(skipVerify) is { Implicit: false }
+                ? parsed.GetValue(skipVerify)
+                : null,
             User = ContextChoice.Text(parsed.GetValue(user)),
             Password = ContextChoice.Text(parsed.GetValue(password)),
         };

@@ -91,13 +91,15 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     /// <param name="headers">Of the table.</param>
     /// <param name="row">The cells of a record.</param>
     /// <param name="head">Writes the properties before the array.</param>
+    /// <param name="isWide">As for <see cref="Table"/>.</param>
     public void Records<T>(
         string name,
         IReadOnlyList<T> records,
         Action<Utf8JsonWriter, T> fill,
         IReadOnlyList<string> headers,
         Func<T, IReadOnlyList<string>> row,
-        Action<Utf8JsonWriter>? head = null
+        Action<Utf8JsonWriter>? head = null,
+        bool isWide = false
     )
     {
         if (Mode == OutputMode.Json)
@@ -125,7 +127,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
         else if (records.Count > 0)
         {
-            Table(headers, [.. records.Select(row)]);
+            Table(headers, [.. records.Select(row)], isWide);
         }
     }
 

@@ -56,13 +56,13 @@ internal static class LeadershipCommand
                 ),
 
                 // The password that was given for TLS must not go to a port without it.
-                { } leader when session.Client.IsSecure(session.Client.Answered!) && !leader.ClientUrls.All(url => session.Client.IsSecure(url)) =>
-                    throw new CommandException(
-                        ExitCode.Failure,
-                        $"the leader {leader.Name} has a client URL without TLS, so nothing was changed",
-                        "name the leader with --endpoints"
-                    ),
+                { } leader
+                    when session.Client.IsSecure(session.Client.Answered!)
+                        && !leader.ClientUrls.All(url => session.Client.IsSecure(url)) => throw new CommandException(
+                    ExitCode.Failure,
+                    $"the leader {leader.Name} has a client URL without TLS, so nothing was changed",
+                    "name the leader with --endpoints"
+                ),
                 { } leader => [.. leader.ClientUrls],
             };
-
 }

@@ -64,7 +64,10 @@ internal static class MemberCommands
             Description = "it serves reads, and votes only in place of a lost voter",
         };
         Option<bool> learner = new("--learner") { Description = "it does not vote until: loom member promote" };
-        Option<bool> wait = new("--wait") { Description = "then wait until it is started and has the data, 1h at most" };
+        Option<bool> wait = new("--wait")
+        {
+            Description = "then wait until it is started and has the data, 1h at most",
+        };
         Command command = new(
             "add",
             "Make a place for a new member; start it afterwards, and it becomes a voter once it has the data"

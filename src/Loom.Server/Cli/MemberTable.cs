@@ -8,7 +8,14 @@ namespace Loom.Server.Cli;
 internal static class MemberTable
 {
     public static void Write(DataWriter data, IReadOnlyList<ClusterMember> members) =>
-        data.Records("members", members, Fill, ["ID", "NAME", "DATACENTER", "ROLE", "PEER URLS", "CLIENT URLS"], Row);
+        data.Records(
+            "members",
+            members,
+            Fill,
+            ["ID", "NAME", "DATACENTER", "ROLE", "PEER URLS", "CLIENT URLS"],
+            Row,
+            isWide: true
+        );
 
     private static IReadOnlyList<string> Row(ClusterMember member) =>
         [

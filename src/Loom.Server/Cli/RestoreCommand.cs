@@ -55,7 +55,14 @@ internal static class RestoreCommand
             bool dry = parsed.GetValue(dryRun);
             LoomRestoreReport report = await LocalFiles
                 .RunAsync(() =>
-                    LoomBackup.Restore(path, options, parsed.GetValue(bump), dry, session.Progress.Of("restore"), session.CancellationToken)
+                    LoomBackup.Restore(
+                        path,
+                        options,
+                        parsed.GetValue(bump),
+                        dry,
+                        session.Progress.Of("restore"),
+                        session.CancellationToken
+                    )
                 )
                 .ConfigureAwait(false);
             session.Progress.Clear();

@@ -89,7 +89,7 @@ internal static class ErrorTable
             LoomErrorCode.LeaseNotFound,
             "lease not found",
             "The lease does not exist, or it has expired.",
-            "Grant a new lease (etcdctl lease grant SECONDS), or put without one."
+            "Grant a new lease (loom lease grant SECONDS), or put without one."
         ),
         new(
             LoomErrorCode.TooManyOperations,

@@ -20,8 +20,12 @@ internal sealed class BackupInspection : IStateSink
         Run(path, source, null, cancellationToken);
 
     /// <summary>The same. After each chunk, <paramref name="read"/> hears how many bytes were read.</summary>
-    public static InspectedBackup Run(string path, Stream source, Action<long>? read, CancellationToken cancellationToken) =>
-        new BackupInspection().Inspect(path, source, read, cancellationToken);
+    public static InspectedBackup Run(
+        string path,
+        Stream source,
+        Action<long>? read,
+        CancellationToken cancellationToken
+    ) => new BackupInspection().Inspect(path, source, read, cancellationToken);
 
     private InspectedBackup Inspect(string path, Stream source, Action<long>? read, CancellationToken cancellationToken)
     {

@@ -37,11 +37,11 @@ internal sealed class AdviceTests
         Assert.That(Fails("put", "a", "3", "--lease=1234"), Does.Contain("requested lease not found"));
         string granted = await Advice.FollowAsync(
             Advice.Of(1014),
-            "etcdctl lease grant SECONDS",
+            "loom lease grant SECONDS",
             node.Endpoint,
             ("SECONDS", "60")
         );
-        Assert.That(Ctl("put", "a", "3", $"--lease={granted.Split(' ')[1]}"), Is.EqualTo("OK\n"));
+        Assert.That(Ctl("put", "a", "3", $"--lease={granted.TrimEnd()}"), Is.EqualTo("OK\n"));
     }
 
     [Test]

@@ -304,6 +304,10 @@ internal sealed class ClientCommandTests
         }
 
         Assert.That(await RunAsync("explain", "1066"), Is.EqualTo(await RunAsync("explain", "LOOM1066")));
+        Assert.That(
+            (await RunAsync("explain", "LOOM1007:", "-o", "json")).Output,
+            Does.StartWith("""{"format":1,"code":"LOOM1007","title":"no quorum","cause":""")
+        );
         Assert.That((await RunAsync("explain", "LOOM9999")).Code, Is.EqualTo(3));
     }
 

@@ -32,7 +32,9 @@ internal sealed class CompletionTests
     public async Task Another_shell_is_refused() =>
         Assert.That(
             await CommandRun.OfAsync("completion", "csh"),
-            Is.EqualTo(new CommandRun(2, "", "error: there is no completion for 'csh'\nhint: write bash, zsh or fish\n"))
+            Is.EqualTo(
+                new CommandRun(2, "", "error: there is no completion for 'csh'\nhint: write bash, zsh or fish\n")
+            )
         );
 
     [TestCase("bash --norc", "source <(loom completion bash)")]

@@ -27,8 +27,14 @@ internal sealed class ContextTests
 
         Assert.That((await RunAsync("put a 1")).Code, Is.Zero);
         Assert.That(node.Store.Get("a"u8.ToArray()), Is.Not.Null);
-        Assert.That((await RunAsync("context list")).Output, Is.EqualTo($"far\t\th:1\tann\nhere\t*\t{node.Endpoint}\t\n"));
-        Assert.That((await RunAsync("context show far -o json")).Output, Does.Contain("\"has_password\":true").And.Not.Contain("secret"));
+        Assert.That(
+            (await RunAsync("context list")).Output,
+            Is.EqualTo($"far\t\th:1\tann\nhere\t*\t{node.Endpoint}\t\n")
+        );
+        Assert.That(
+            (await RunAsync("context show far -o json")).Output,
+            Does.Contain("\"has_password\":true").And.Not.Contain("secret")
+        );
         Assert.That((await RunAsync("__complete get --context f")).Output, Is.EqualTo("far\t\n"));
         Assert.That(File.GetUnixFileMode(Location), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
 
@@ -38,14 +44,26 @@ internal sealed class ContextTests
     }
 
     [TestCase("", "", "context now endpoints now:1 user ann password (hidden)")]
-    [TestCase("--context other", "LOOM_ENDPOINTS=v:1 LOOM_USER=v LOOM_CONTEXT=now", "context other endpoints other:1 user bob")]
-    [TestCase("", "LOOM_CONTEXT=other ETCDCTL_ENDPOINTS=v:1 ETCDCTL_PASSWORD=v", "context other endpoints other:1 user bob")]
+    [TestCase(
+        "--context other",
+        "LOOM_ENDPOINTS=v:1 LOOM_USER=v LOOM_CONTEXT=now",
+        "context other endpoints other:1 user bob"
+    )]
+    [TestCase(
+        "",
+        "LOOM_CONTEXT=other ETCDCTL_ENDPOINTS=v:1 ETCDCTL_PASSWORD=v",
+        "context other endpoints other:1 user bob"
+    )]
     [TestCase("--context other", "LOOM_PASSWORD=v", "context other endpoints other:1 user bob password (hidden)")]
     [TestCase("--context now --endpoints f:1", "", "context now endpoints f:1 user ann password (hidden)")]
     [TestCase("--endpoints f:1", "LOOM_ENDPOINTS=v:1", "endpoints f:1")]
     [TestCase("", "ETCDCTL_ENDPOINTS=v:1", "endpoints v:1")]
     [TestCase("", "LOOM_USER=carl", "context now endpoints now:1 user carl")]
-    public async Task Flags_win_then_a_named_context_then_variables_then_the_current_context(string flags, string variables, string expected)
+    public async Task Flags_win_then_a_named_context_then_variables_then_the_current_context(
+        string flags,
+        string variables,
+        string expected
+    )
     {
         Save(
             """
@@ -77,7 +95,10 @@ internal sealed class ContextTests
     public async Task A_damaged_file_is_reported_and_kept(string content)
     {
         Save(content);
-        Assert.That((await RunAsync("context add b --endpoints h:1")).Error, Does.StartWith($"error: {Location} cannot be used"));
+        Assert.That(
+            (await RunAsync("context add b --endpoints h:1")).Error,
+            Does.StartWith($"error: {Location} cannot be used")
+        );
         Assert.That(await File.ReadAllTextAsync(Location), Is.EqualTo(content));
         Assert.That((await RunAsync("explain 5")).Output, Does.StartWith("5: no quorum\n"), "it needs no context");
     }
@@ -94,7 +115,9 @@ internal sealed class ContextTests
     public async Task Commands_at_the_same_time_lose_no_context()
     {
         Loom.TestSupport.TestRun.RequireTime();
-        await Task.WhenAll(Enumerable.Range(0, 4).Select(i => Task.Run(() => RunAsync($"context add c{i} --endpoints h:1"))));
+        await Task.WhenAll(
+            Enumerable.Range(0, 4).Select(i => Task.Run(() => RunAsync($"context add c{i} --endpoints h:1")))
+        );
         Assert.That((await RunAsync("context list")).Output.Count('\n'), Is.EqualTo(4));
     }
 
@@ -107,7 +130,10 @@ internal sealed class ContextTests
 
     private Task<CommandRun> RunAsync(string line, string variables = "") =>
         CommandRun.OfAsync(
-            Words(variables).Append("XDG_CONFIG_HOME=" + folder).Select(v => v.Split('=', 2)).ToDictionary(v => v[0], v => v[1]),
+            Words(variables)
+                .Append("XDG_CONFIG_HOME=" + folder)
+                .Select(v => v.Split('=', 2))
+                .ToDictionary(v => v[0], v => v[1]),
             Words(line)
         );
 

@@ -17,7 +17,10 @@ internal sealed class HistoryAndDiffTests : WithNode
         await PutAsync("a", "3");
         const string Newest = "6\tPUT\t1\t3\n5\tDELETE\t0\t\n";
 
-        Assert.That(await LoomAsync("history a"), Is.EqualTo(new CommandRun(0, Newest + "3\tPUT\t2\t2\n2\tPUT\t1\t1\n", "")));
+        Assert.That(
+            await LoomAsync("history a"),
+            Is.EqualTo(new CommandRun(0, Newest + "3\tPUT\t2\t2\n2\tPUT\t1\t1\n", ""))
+        );
         Assert.That(
             await LoomAsync("history a --limit 2"),
             Is.EqualTo(new CommandRun(0, Newest, "note: there are older changes; --rev 3 shows them\n"))
@@ -28,7 +31,9 @@ internal sealed class HistoryAndDiffTests : WithNode
         await CompactAsync(4);
         Assert.That(
             await LoomAsync("history a"),
-            Is.EqualTo(new CommandRun(0, Newest + "3\tPUT\t2\t2\n", "note: the history up to revision 4 is compacted\n"))
+            Is.EqualTo(
+                new CommandRun(0, Newest + "3\tPUT\t2\t2\n", "note: the history up to revision 4 is compacted\n")
+            )
         );
         Assert.That((await LoomAsync("history a --rev 3")).Error, Does.StartWith("error LOOM1012"));
         await CompactAsync(6);
@@ -59,14 +64,20 @@ internal sealed class HistoryAndDiffTests : WithNode
                     + "--- a/deleted\trevision 4\n+++ a/deleted\trevision 9, absent\n@@ -1,1 +0,0 @@\n-old\n"
             )
         );
-        Assert.That((await LoomAsync("diff a/changed")).Output, Does.StartWith("--- a/changed\trevision 5\n").And.EndWith(Hunk));
+        Assert.That(
+            (await LoomAsync("diff a/changed")).Output,
+            Does.StartWith("--- a/changed\trevision 5\n").And.EndWith(Hunk)
+        );
         Assert.That(
             await LoomAsync("diff a/ --prefix --from 4 --to 6 --keys-only --exit-code"),
             Is.EqualTo(new CommandRun(4, "added\ta/added\nchanged\ta/changed\n", ""))
         );
         Assert.That((await LoomAsync("diff a/same --exit-code")).Code, Is.Zero);
         using JsonDocument json = JsonDocument.Parse((await LoomAsync("diff a/deleted --from 4 -o json")).Output);
-        Assert.That(json.RootElement.GetProperty("changes")[0].GetProperty("before").GetProperty("value").GetString(), Is.EqualTo("old"));
+        Assert.That(
+            json.RootElement.GetProperty("changes")[0].GetProperty("before").GetProperty("value").GetString(),
+            Is.EqualTo("old")
+        );
 
         Assert.That((await LoomAsync("diff a/ --prefix")).Code, Is.EqualTo(2));
         Assert.That((await LoomAsync("diff a/deleted")).Code, Is.EqualTo(3));
@@ -106,8 +117,16 @@ internal sealed class HistoryAndDiffTests : WithNode
             string[] lines = [.. Enumerable.Range(0, random.Next(1, 60)).Select(_ => $"line {random.Next(9)}\n")];
             string before = "first\n" + string.Concat(lines) + (round % 4 == 0 ? "open end" : "");
             string after =
-                string.Concat(lines.Select(line => random.Next(15) switch { 0 => "", 1 => line + "new\n", _ => line }))
-                + (round % 4 == 1 ? "open end" : "");
+                string.Concat(
+                    lines.Select(line =>
+                        random.Next(15) switch
+                        {
+                            0 => "",
+                            1 => line + "new\n",
+                            _ => line,
+                        }
+                    )
+                ) + (round % 4 == 1 ? "open end" : "");
             IEnumerable<string> hunks = UnifiedDiff.Of(ByteString.CopyFromUtf8(before), ByteString.CopyFromUtf8(after));
             await File.WriteAllTextAsync(shell.At("value"), before);
 

@@ -13,7 +13,10 @@ internal sealed class LeaseCommandTests : WithNode
 
         Assert.That((await LoomAsync("lease list")).Output, Does.Match($"^{id}\t\\d+\t300\n$"));
         Assert.That((await LoomAsync($"lease show {id}")).Output, Does.EndWith("granted\t300\nkey\ta\n"));
-        Assert.That((await LoomAsync($"lease show {id} -o json")).Output, Does.Contain(""","granted_ttl":300,"keys":[{"key":"a"}]"""));
+        Assert.That(
+            (await LoomAsync($"lease show {id} -o json")).Output,
+            Does.Contain(""","granted_ttl":300,"keys":[{"key":"a"}]""")
+        );
         Assert.That((await LoomAsync($"lease keep-alive {id} --once")).Output, Is.EqualTo($"{id}\t300\n"));
         Assert.That((await LoomAsync($"lease revoke {id}")).Output, Is.EqualTo("OK\t3\n"));
 

@@ -148,7 +148,9 @@ internal sealed class LockCommandTests : WithNode
     {
         TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
-        Shell.Job job = shell.Start($"exec {Lock} -- sh -c '(setsid sleep 600 &); env -i sleep 600 & echo >ready; wait'");
+        Shell.Job job = shell.Start(
+            $"exec {Lock} -- sh -c '(setsid sleep 600 &); env -i sleep 600 & echo >ready; wait'"
+        );
         await shell.ReadAsync("ready");
         job.Signal("KILL");
         Assert.That((await job.EndAsync()).Code, Is.EqualTo(137));
@@ -170,7 +172,10 @@ internal sealed class LockCommandTests : WithNode
     public async Task The_lock_counts_as_lost_well_before_its_lease_ends(double used, bool isLost)
     {
         Task never = new TaskCompletionSource().Task;
-        Assert.That(await new LockHold(() => used, never, never).WaitAsync(Task.CompletedTask) is not null, Is.EqualTo(isLost));
+        Assert.That(
+            await new LockHold(() => used, never, never).WaitAsync(Task.CompletedTask) is not null,
+            Is.EqualTo(isLost)
+        );
     }
 
     [TestCase(0.84, 143)]

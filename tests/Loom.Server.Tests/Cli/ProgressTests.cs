@@ -39,19 +39,28 @@ internal sealed class ProgressTests
         string Url(int i) => $"http://127.0.0.1:{ports[i]}";
         using Shell shell = new(Url(0));
         string one = $"--initial-cluster one={Url(1)}";
-        await shell.Start($"exec loom serve --name one --data-dir one --listen-client-urls {Url(0)} {one}").SaysAsync("ready:");
+        await shell
+            .Start($"exec loom serve --name one --data-dir one --listen-client-urls {Url(0)} {one}")
+            .SaysAsync("ready:");
         await shell.RunAsync("loom put a 1 --timeout 60s");
 
-        Shell.Job adding = shell.StartOnTerminal($"loom member add two --peer-urls {Url(3)} --accept-risk test --wait --timeout 60s");
+        Shell.Job adding = shell.StartOnTerminal(
+            $"loom member add two --peer-urls {Url(3)} --accept-risk test --wait --timeout 60s"
+        );
         await adding.SaysAsync("two: it is not connected");
         CommandRun early = await shell.RunAsync("loom member wait two --for 0 --timeout 60s");
         Assert.That((early.Code, early.Output), Is.EqualTo((9, "")), early.Error);
 
-        shell.Start($"exec loom serve --name two --data-dir two --listen-client-urls {Url(2)} {one},two={Url(3)} --initial-cluster-state existing");
+        shell.Start(
+            $"exec loom serve --name two --data-dir two --listen-client-urls {Url(2)} {one},two={Url(3)} --initial-cluster-state existing"
+        );
         CommandRun added = await adding.EndAsync();
         Assert.That(added.Code, Is.Zero, added.Output);
         Assert.That(added.Output, Does.Contain(Cleared + "note: two has caught up"));
-        Assert.That((await shell.RunAsync("loom member list --timeout 60s")).Output, Does.Match("\ttwo\t[^\t]*\tvoter\t"));
+        Assert.That(
+            (await shell.RunAsync("loom member list --timeout 60s")).Output,
+            Does.Match("\ttwo\t[^\t]*\tvoter\t")
+        );
 
         // Asked of the member that does not lead. A busy machine may hold an election at any time.
         await ServedCluster.UntilAsync(

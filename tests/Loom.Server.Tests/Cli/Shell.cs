@@ -23,7 +23,11 @@ internal sealed class Shell : IDisposable
         string program = string.Join(' ', NodeProgram.Command(NodeProgram.Today).Select(word => $"'{word}'"));
 
         // Another process writes it: a file that a forked child of this one still has open could not be executed.
-        Interop.Run("sh", ["-c", "cat >\"$0\"; chmod +x \"$0\"", At("bin/loom")], $"#!/bin/sh\nexec {program} \"$@\"\n");
+        Interop.Run(
+            "sh",
+            ["-c", "cat >\"$0\"; chmod +x \"$0\"", At("bin/loom")],
+            $"#!/bin/sh\nexec {program} \"$@\"\n"
+        );
     }
 
     public string At(string file) => Path.Combine(home, file);

@@ -17,7 +17,10 @@ internal sealed class WatchCommandTests : WithNode
         await DeleteAsync("a1");
 
         CommandRun lines = await LoomAsync("watch a --prefix --rev 2 --count 3 --prev-kv -q");
-        Assert.That(lines, Is.EqualTo(new CommandRun(0, "2\tPUT\ta1\tx\t\n4\tPUT\ta1\ty\\x0a\tx\n5\tDELETE\ta1\t\ty\\x0a\n", "")));
+        Assert.That(
+            lines,
+            Is.EqualTo(new CommandRun(0, "2\tPUT\ta1\tx\t\n4\tPUT\ta1\ty\\x0a\tx\n5\tDELETE\ta1\t\ty\\x0a\n", ""))
+        );
         Assert.That((await LoomAsync("watch b c --rev 1 --count 1")).Output, Is.EqualTo("3\tPUT\tb\tother\n"));
         Assert.That(
             (await LoomAsync("watch a1 --rev 5 --count 1 -o jsonl")).Output,
@@ -46,9 +49,16 @@ internal sealed class WatchCommandTests : WithNode
         position.Begin(4);
         string Take(bool fragment, params string[] events)
         {
-            WatchResponse response = new() { Fragment = fragment, Header = new ResponseHeader { Revision = 9 } };
+            WatchResponse response = new()
+            {
+                Fragment = fragment,
+                Header = new ResponseHeader { Revision = 9 },
+            };
             response.Events.Add(
-                events.Select(e => new Event { Kv = new KeyValue { Key = ByteString.CopyFromUtf8(e), ModRevision = e[0] - '0' } })
+                events.Select(e => new Event
+                {
+                    Kv = new KeyValue { Key = ByteString.CopyFromUtf8(e), ModRevision = e[0] - '0' },
+                })
             );
             return string.Join(' ', position.Take(response).Select(e => e.Kv.Key.ToStringUtf8()));
         }
@@ -79,7 +89,9 @@ internal sealed class WatchCommandTests : WithNode
         relay.BreakAfter(3_000_000);
 
         // The stream begins one revision early, so about half of the deletes pass the relay.
-        CommandRun run = await LoomAsync($"watch k --prefix --prev-kv --rev 12 --count 11 --endpoints {relay.Endpoint},{Node.Endpoint}");
+        CommandRun run = await LoomAsync(
+            $"watch k --prefix --prev-kv --rev 12 --count 11 --endpoints {relay.Endpoint},{Node.Endpoint}"
+        );
 
         Assert.That(run.Error, Does.Contain($"watching from revision 12 at {Node.Endpoint}"));
         Assert.That(
@@ -138,7 +150,10 @@ internal sealed class WatchCommandTests : WithNode
             """
         );
 
-        Assert.That((run.Code, run.Output), Is.EqualTo((42, "2 PUT a1 x y unset 3\n3 PUT a1 unset x y 5\n4 DELETE a1 unset unset 0\n")));
+        Assert.That(
+            (run.Code, run.Output),
+            Is.EqualTo((42, "2 PUT a1 x y unset 3\n3 PUT a1 unset x y 5\n4 DELETE a1 unset unset 0\n"))
+        );
         Assert.That(run.Error, Does.EndWith("watch with --rev 4\n"));
     }
 
@@ -148,7 +163,10 @@ internal sealed class WatchCommandTests : WithNode
         TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         await PutAsync("a", "1");
-        Assert.That((await shell.RunAsync("loom watch a --rev 2 --timeout 60s | head -1")).Output, Is.EqualTo("2\tPUT\ta\t1\n"));
+        Assert.That(
+            (await shell.RunAsync("loom watch a --rev 2 --timeout 60s | head -1")).Output,
+            Is.EqualTo("2\tPUT\ta\t1\n")
+        );
     }
 
     [Test]

@@ -11,7 +11,8 @@ internal abstract class WithNode
     protected TestNode Node { get; private set; } = null!;
 
     [SetUp]
-    public async Task StartNodeAsync() => Node = await TestNode.StartAsync(options: new LoomOptions { PasswordCost = 4 });
+    public async Task StartNodeAsync() =>
+        Node = await TestNode.StartAsync(options: new LoomOptions { PasswordCost = 4 });
 
     [TearDown]
     public async Task StopNodeAsync() => await Node.DisposeAsync();

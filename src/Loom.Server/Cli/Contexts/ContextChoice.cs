@@ -15,7 +15,11 @@ internal static class ContextChoice
     /// <param name="environment">The variables. They also say where the file of contexts is.</param>
     /// <returns>The settings, and the name of the context that has a part in them.</returns>
     /// <exception cref="CommandException">The context does not exist, or the sources contradict each other.</exception>
-    public static (Connection Connection, string? Context) Resolve(Connection flags, string? flag, IDictionary environment)
+    public static (Connection Connection, string? Context) Resolve(
+        Connection flags,
+        string? flag,
+        IDictionary environment
+    )
     {
         Connection variables = Variables(environment);
         if (Named(flags, flag, environment) is { } name)

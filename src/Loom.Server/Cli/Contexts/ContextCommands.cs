@@ -41,7 +41,11 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     {
         Argument<string> name = new("name") { Description = "letters, digits, and . _ -" };
         Option<bool> force = new("--force") { Description = "replace a context of that name" };
-        Command command = new("add", "Save --endpoints, --cacert, --cert, --key and --user under a name") { name, force };
+        Command command = new("add", "Save --endpoints, --cacert, --cert, --key and --user under a name")
+        {
+            name,
+            force,
+        };
         common.SetAction(command, async (parsed, session) =>
         {
             string added = Checked(parsed.GetValue(name)!);
@@ -176,7 +180,12 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
 
     private Argument<string?> Known(string help, ArgumentArity arity)
     {
-        Argument<string?> name = new("name") { Description = help, Arity = arity, HelpName = "name" };
+        Argument<string?> name = new("name")
+        {
+            Description = help,
+            Arity = arity,
+            HelpName = "name",
+        };
         name.CompletionSources.Add(_ => Names(process));
         return name;
     }
@@ -229,7 +238,11 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     private static void Fill(Utf8JsonWriter json, string? name, Connection connection)
     {
         json.WriteString("name", name);
-        DataWriter.Texts(json, "endpoints", NodeClient.ParseEndpoints(connection.Endpoints ?? NodeClient.DefaultEndpoint));
+        DataWriter.Texts(
+            json,
+            "endpoints",
+            NodeClient.ParseEndpoints(connection.Endpoints ?? NodeClient.DefaultEndpoint)
+        );
         json.WriteString("cacert", connection.Cacert);
         json.WriteString("cert", connection.Cert);
         json.WriteString("key", connection.Key);

@@ -16,7 +16,8 @@ internal sealed class ContextFile(IDictionary environment)
     private const int LockTries = 500;
 
     /// <summary>Null: the user has no home.</summary>
-    public string? Location { get; } = Folder(environment) is { } folder ? Path.Combine(folder, "loom", "contexts.json") : null;
+    public string? Location { get; } =
+        Folder(environment) is { } folder ? Path.Combine(folder, "loom", "contexts.json") : null;
 
     /// <summary>Empty if there is no file.</summary>
     /// <exception cref="CommandException">The file cannot be read, is damaged, or is open to other users.</exception>
@@ -36,7 +37,8 @@ internal sealed class ContextFile(IDictionary environment)
                 throw Unusable("it has another format, or a context without endpoints");
             }
 
-            UnixFileMode forbidden = OthersWrite | (list.Contexts.Values.Any(c => c.Password is not null) ? OthersRead : 0);
+            UnixFileMode forbidden =
+                OthersWrite | (list.Contexts.Values.Any(c => c.Password is not null) ? OthersRead : 0);
             return !OperatingSystem.IsWindows() && (File.GetUnixFileMode(file.SafeFileHandle) & forbidden) != 0
                 ? throw new CommandException(
                     ExitCode.Failure,
@@ -57,10 +59,10 @@ internal sealed class ContextFile(IDictionary environment)
     }
 
     /// <summary>Changes the file, whole or not at all. Commands that change it at the same time take turns.</summary>
-    public Task ChangeAsync(Action<ContextList> change) => LocalFiles.RunAsync(async () =>
+    public Task ChangeAsync(Action<ContextList> change) =>
+        LocalFiles.RunAsync(async () =>
         {
-            string path =
-                Location
+            string path = Location
                 ?? throw new CommandException(
                     ExitCode.Failure,
                     "there is no folder for the contexts",
@@ -86,7 +88,8 @@ internal sealed class ContextFile(IDictionary environment)
 
     private static string? Folder(IDictionary environment)
     {
-        string? Absolute(string name) => environment[name] is string path && Path.IsPathFullyQualified(path) ? path : null;
+        string? Absolute(string name) =>
+            environment[name] is string path && Path.IsPathFullyQualified(path) ? path : null;
         return Absolute("XDG_CONFIG_HOME")
             ?? (OperatingSystem.IsWindows() ? Absolute("APPDATA") : null)
             ?? (Absolute("HOME") is { } home ? Path.Combine(home, ".config") : null);

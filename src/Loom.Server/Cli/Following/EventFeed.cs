@@ -146,12 +146,12 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
             : Says(EtcdError.UserEmpty) ? "LOOM1050"
             : null;
         throw response.CompactRevision > 0 ? new HistoryGoneException(Next, response.CompactRevision)
-            : Says(EtcdError.InvalidToken) ? new RpcException(new Status(StatusCode.Unauthenticated, reason))
-            : new CommandException(
-                ExitCode.Failure,
-                $"the watch is refused: {reason.Split("desc = ")[^1]}",
-                code is null ? null : ErrorText.Hint(code),
-                code
-            );
+        : Says(EtcdError.InvalidToken) ? new RpcException(new Status(StatusCode.Unauthenticated, reason))
+        : new CommandException(
+            ExitCode.Failure,
+            $"the watch is refused: {reason.Split("desc = ")[^1]}",
+            code is null ? null : ErrorText.Hint(code),
+            code
+        );
     }
 }

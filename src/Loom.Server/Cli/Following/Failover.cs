@@ -91,7 +91,8 @@ internal sealed class Failover(NodeClient client) : IDisposable
     public CommandException Leave(Exception exception)
     {
         RpcException? fault = exception as RpcException;
-        CommandException failure = exception as CommandException ?? RpcFailure.Translate(fault!, write: false, Endpoint);
+        CommandException failure =
+            exception as CommandException ?? RpcFailure.Translate(fault!, write: false, Endpoint);
         if (fault?.StatusCode == StatusCode.Unauthenticated)
         {
             client.ForgetToken();

@@ -29,7 +29,10 @@ internal static class LeaseCommands
         Command command = new("grant", "Grant a lease, and show its id") { time };
         common.SetAction(command, async (parsed, session) =>
         {
-            LeaseGrantRequest request = new() { TTL = OptionValues.Seconds("the time to live", parsed.GetValue(time)!) };
+            LeaseGrantRequest request = new()
+            {
+                TTL = OptionValues.Seconds("the time to live", parsed.GetValue(time)!),
+            };
             LeaseGrantResponse lease = await session
                 .Client.WriteAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call))
                 .ConfigureAwait(false);
@@ -42,7 +45,9 @@ internal static class LeaseCommands
     private static async Task RevokeAsync(ParseResult parsed, CommandSession session, long id)
     {
         LeaseRevokeResponse response = await session
-            .Client.WriteAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call))
+            .Client.WriteAsync(
+                (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call)
+            )
             .ConfigureAwait(false);
         long revision = response.Header.Revision;
         Write(session.Data, id, $"OK\t{revision}", json => json.WriteNumber("revision", revision));
@@ -61,7 +66,9 @@ internal static class LeaseCommands
             List<LeaseTimeToLiveResponse> leases = [];
             foreach (long[] ids in all.Leases.Select(lease => lease.ID).Order().Take(most).Chunk(CallsAtOnce))
             {
-                leases.AddRange(await Task.WhenAll(ids.Select(id => AskAsync(session, id, false))).ConfigureAwait(false));
+                leases.AddRange(
+                    await Task.WhenAll(ids.Select(id => AskAsync(session, id, false))).ConfigureAwait(false)
+                );
             }
 
             // Some have ended meanwhile.

@@ -48,7 +48,8 @@ internal sealed class LeaseKeeper(Failover members, long id)
     public async Task RenewAsync(TimeSpan patience, CancellationToken cancellationToken)
     {
         // A member that hangs must leave time to ask the others.
-        TimeSpan eachTry = seconds == 0 ? members.Timeout : Shorter(Interval > ShortestTry ? Interval : ShortestTry, members.Timeout);
+        TimeSpan eachTry =
+            seconds == 0 ? members.Timeout : Shorter(Interval > ShortestTry ? Interval : ShortestTry, members.Timeout);
         (long sent, long granted) = await members
             .RunAsync(TryAsync, eachTry, patience, cancellationToken)
             .ConfigureAwait(false);

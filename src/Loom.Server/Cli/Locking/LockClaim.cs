@@ -56,7 +56,13 @@ internal sealed class LockClaim(Failover members, string name)
                 new TxnRequest
                 {
                     Compare = { CreatedAt(0) },
-                    Success = { new RequestOp { RequestPut = new PutRequest { Key = Key, Lease = LeaseId } } },
+                    Success =
+                    {
+                        new RequestOp
+                        {
+                            RequestPut = new PutRequest { Key = Key, Lease = LeaseId },
+                        },
+                    },
                     Failure = { read },
                 },
                 cancellationToken
@@ -83,7 +89,11 @@ internal sealed class LockClaim(Failover members, string name)
             KeysOnly = true,
         };
         TxnResponse answer = await TransactAsync(
-                new TxnRequest { Compare = { CreatedAt(Revision) }, Success = { new RequestOp { RequestRange = earlier } } },
+                new TxnRequest
+                {
+                    Compare = { CreatedAt(Revision) },
+                    Success = { new RequestOp { RequestRange = earlier } },
+                },
                 cancellationToken
             )
             .ConfigureAwait(false);

@@ -29,14 +29,20 @@ internal static class LockCommand
             wait,
             noWait,
         };
-        new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(command);
+        new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(
+            command
+        );
         common.SetAction(command, async (parsed, session) =>
         {
             (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 1, "loom lock NAME -- COMMAND");
             TimeSpan? patience = OptionValues.Duration(parsed, wait);
             if (own[0].Length == 0)
             {
-                throw new CommandException(ExitCode.Usage, "the name of the lock is empty", "write a name such as deploy");
+                throw new CommandException(
+                    ExitCode.Usage,
+                    "the name of the lock is empty",
+                    "write a name such as deploy"
+                );
             }
 
             if (patience is not null && parsed.GetValue(noWait))
@@ -46,7 +52,8 @@ internal static class LockCommand
 
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
             using LockRun run = new(session, own[0], program);
-            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : patience).ConfigureAwait(false);
+            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : patience)
+                .ConfigureAwait(false);
         });
         return command;
     }

@@ -52,10 +52,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
     {
         long began = MonotonicClock.Nanoseconds;
         bool HasTime() =>
-            !keyGone.IsCompleted
-            && !keeping.IsCompleted
-            && used() < KillAt
-            && Failover.Since(began) < Grace;
+            !keyGone.IsCompleted && !keeping.IsCompleted && used() < KillAt && Failover.Since(began) < Grace;
 
         if (HasTime())
         {

@@ -179,5 +179,9 @@ internal sealed class LockRun : IDisposable
         new(ExitCode.LockLost, $"the lock {name} is lost: {why}", fix);
 
     private CommandException Busy(string problem) =>
-        new(ExitCode.LockBusy, problem, $"no command was run; loom get {name}/ --prefix --sort-by CREATE shows the queue");
+        new(
+            ExitCode.LockBusy,
+            problem,
+            $"no command was run; loom get {name}/ --prefix --sort-by CREATE shows the queue"
+        );
 }

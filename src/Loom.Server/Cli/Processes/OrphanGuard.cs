@@ -49,9 +49,9 @@ internal sealed class OrphanGuard(Process process) : IDisposable
         // What ends the first process, such as Ctrl-C, reaches this one too.
         PosixSignalRegistration[] ignored =
         [
-            .. ((PosixSignal[])[PosixSignal.SIGHUP, PosixSignal.SIGINT, PosixSignal.SIGQUIT, PosixSignal.SIGTERM]).Select(
-                signal => PosixSignalRegistration.Create(signal, context => context.Cancel = true)
-            ),
+            .. (
+                (PosixSignal[])[PosixSignal.SIGHUP, PosixSignal.SIGINT, PosixSignal.SIGQUIT, PosixSignal.SIGTERM]
+            ).Select(signal => PosixSignalRegistration.Create(signal, context => context.Cancel = true)),
         ];
         using StreamReader reader = new(input);
         _ = int.TryParse(reader.ReadToEnd(), CultureInfo.InvariantCulture, out int command);

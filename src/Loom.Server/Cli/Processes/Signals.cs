@@ -75,13 +75,11 @@ internal sealed class Signals : IDisposable
     }
 
     private void Take(PosixSignal signal, int number) =>
-        registrations.Add(
-            PosixSignalRegistration.Create(signal, context =>
+        registrations.Add(PosixSignalRegistration.Create(signal, context =>
             {
                 context.Cancel = true;
                 Handle(number);
-            })
-        );
+            }));
 
     private void Handle(int number)
     {

@@ -40,13 +40,16 @@ internal sealed class DiffCommand
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)
     {
         (ByteString key, ByteString end) = range.Read(parsed);
-        (long older, long newer) = await RevisionsAsync(parsed, session, key, isRange: !end.IsEmpty).ConfigureAwait(false);
+        (long older, long newer) = await RevisionsAsync(parsed, session, key, isRange: !end.IsEmpty)
+            .ConfigureAwait(false);
         bool brief = parsed.GetValue(keysOnly);
         List<KeyChange> held = [];
         long bytes = 0;
         bool differs = false;
         RangeRequest request = new() { Key = key, RangeEnd = end };
-        await foreach (KeyChange change in KeyChange.FindAsync(session.Client, request, older, newer).ConfigureAwait(false))
+        await foreach (
+            KeyChange change in KeyChange.FindAsync(session.Client, request, older, newer).ConfigureAwait(false)
+        )
         {
             differs = true;
             if (session.Data.Mode != OutputMode.Json)
@@ -65,11 +68,18 @@ internal sealed class DiffCommand
 
         if (session.Data.Mode == OutputMode.Json)
         {
-            session.Data.Records("changes", held, (json, change) => Fill(json, change, brief), [], _ => [], json =>
-            {
-                json.WriteNumber("from", older);
-                json.WriteNumber("to", newer);
-            });
+            session.Data.Records(
+                "changes",
+                held,
+                (json, change) => Fill(json, change, brief),
+                [],
+                _ => [],
+                json =>
+                {
+                    json.WriteNumber("from", older);
+                    json.WriteNumber("to", newer);
+                }
+            );
         }
 
         if (!differs)
@@ -95,7 +105,14 @@ internal sealed class DiffCommand
         }
 
         RangeResponse now = await session
-            .Client.RangeAsync(new RangeRequest { Key = key, Revision = newer ?? 0, KeysOnly = true })
+            .Client.RangeAsync(
+                new RangeRequest
+                {
+                    Key = key,
+                    Revision = newer ?? 0,
+                    KeysOnly = true,
+                }
+            )
             .ConfigureAwait(false);
         older ??=
             now.Kvs.Count > 0
@@ -129,9 +146,16 @@ internal sealed class DiffCommand
             session.Context.IsTerminal
             && session.Data.Mode == OutputMode.Table
             && session.Context.Environment["NO_COLOR"] is not string { Length: > 0 };
-        foreach (string line in UnifiedDiff.Of(change.Before?.Value ?? ByteString.Empty, change.After?.Value ?? ByteString.Empty))
+        foreach (
+            string line in UnifiedDiff.Of(
+                change.Before?.Value ?? ByteString.Empty,
+                change.After?.Value ?? ByteString.Empty
+            )
+        )
         {
-            session.Data.Line(hasColours && line[0] is '-' or '+' ? $"\e[{(line[0] == '-' ? 31 : 32)}m{line}\e[0m" : line);
+            session.Data.Line(
+                hasColours && line[0] is '-' or '+' ? $"\e[{(line[0] == '-' ? 31 : 32)}m{line}\e[0m" : line
+            );
         }
     }
 

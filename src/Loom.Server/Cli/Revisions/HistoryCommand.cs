@@ -35,7 +35,12 @@ internal static class HistoryCommand
                 Revision = OptionValues.Positive(parsed, revision) ?? 0,
             };
             RangeResponse now = await session.Client.RangeAsync(read).ConfigureAwait(false);
-            Changes changes = await ReadAsync(session, read.Key, read.Revision > 0 ? read.Revision : now.Header.Revision, most)
+            Changes changes = await ReadAsync(
+                    session,
+                    read.Key,
+                    read.Revision > 0 ? read.Revision : now.Header.Revision,
+                    most
+                )
                 .ConfigureAwait(false);
             Write(session, read.Key, changes);
             return changes.Kept.Count > 0 ? ExitCode.Ok : ExitCode.NotFound;

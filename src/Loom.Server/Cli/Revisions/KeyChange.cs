@@ -23,7 +23,9 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
     /// </summary>
     public static async IAsyncEnumerable<KeyChange> FindAsync(NodeClient client, RangeRequest range, long from, long to)
     {
-        await foreach (KeyChange[] some in WrittenAsync(client, range, from, to).Chunk(KeysAtOnce).ConfigureAwait(false))
+        await foreach (
+            KeyChange[] some in WrittenAsync(client, range, from, to).Chunk(KeysAtOnce).ConfigureAwait(false)
+        )
         {
             Task<KeyValue?[]> before = Task.WhenAll(some.Select(change => WithValueAsync(client, change.Before, from)));
             Task<KeyValue?[]> after = Task.WhenAll(some.Select(change => WithValueAsync(client, change.After, to)));
@@ -96,5 +98,7 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
     private static async Task<KeyValue?> WithValueAsync(NodeClient client, KeyValue? pair, long revision) =>
         pair is null
             ? null
-            : (await client.RangeAsync(new RangeRequest { Key = pair.Key, Revision = revision }).ConfigureAwait(false)).Kvs[0];
+            : (
+                await client.RangeAsync(new RangeRequest { Key = pair.Key, Revision = revision }).ConfigureAwait(false)
+            ).Kvs[0];
 }

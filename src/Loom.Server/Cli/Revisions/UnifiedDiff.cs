@@ -22,7 +22,10 @@ internal static class UnifiedDiff
 
         if (Math.Max(old.AsSpan().Count('\n'), now.AsSpan().Count('\n')) > MaxLines)
         {
-            return [$"Values of more than {MaxLines} lines differ: {before.Length} bytes before, {after.Length} bytes after"];
+            return
+            [
+                $"Values of more than {MaxLines} lines differ: {before.Length} bytes before, {after.Length} bytes after",
+            ];
         }
 
         // Most values are one line without a line end. Only a difference in that end is worth a remark.
