@@ -146,8 +146,7 @@ internal sealed class WatchCommand
             ["LOOM_WATCH_VALUE"] = EventText.IsPut(change) ? AsVariable(change.Kv.Value) : null,
             ["LOOM_WATCH_PREVIOUS_VALUE"] = change.PrevKv is { } before ? AsVariable(before.Value) : null,
         };
-        using ChildProcess child = ChildProcess.Start(program, variables, change.Kv.Value.Memory, session.Context);
-        using IDisposable passing = signals.PassTo(child);
+        using ChildProcess child = signals.Start(() => ChildProcess.Start(program, variables, change.Kv.Value.Memory, session.Context));
         int code = await child.Exited.ConfigureAwait(false);
         signals.Stop.ThrowIfCancellationRequested();
         if (code != 0)

@@ -155,11 +155,9 @@ internal sealed class LockRun : IDisposable
             ["ETCD_LOCK_KEY"] = claim.KeyText,
             ["ETCD_LOCK_REV"] = wonAt.ToString(CultureInfo.InvariantCulture),
         };
-        signals.Stop.ThrowIfCancellationRequested();
-        using ChildProcess child = ChildProcess.Start(program!, variables, input: null, session.Context);
+        using ChildProcess child = signals.Start(() => ChildProcess.Start(program!, variables, input: null, session.Context));
         mayRelease = false;
         family.Begin(child);
-        using IDisposable passing = signals.PassTo(child);
         string? loss = await hold.WaitAsync(child.Exited).ConfigureAwait(false);
 
         // A command that ends by itself may leave a daemon behind on purpose. One that was interrupted leaves work.

@@ -48,19 +48,18 @@ internal sealed class Signals : IDisposable
     /// <summary>As a shell reports a program that this signal ended.</summary>
     public int ExitCode => 128 + (Volatile.Read(ref received) is > 0 and int number ? number : Interrupt);
 
-    /// <summary>The child gets the signals until the result is disposed, and one that came while it was started.</summary>
-    public IDisposable PassTo(ChildProcess process)
+    /// <summary>
+    /// Starts a child, which gets the signals until it ends. A signal that comes during the start waits for it: the
+    /// child may already run, and expect signals, before loom knows its id.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">A signal has asked for the end, so nothing was started.</exception>
+    public ChildProcess Start(Func<ChildProcess> start)
     {
         lock (gate)
         {
-            child = process;
-            if (received != 0)
-            {
-                process.Signal(received);
-            }
+            Stop.ThrowIfCancellationRequested();
+            return child = start();
         }
-
-        return new Passing(this);
     }
 
     public void Dispose()
@@ -96,17 +95,6 @@ internal sealed class Signals : IDisposable
             {
                 received = number;
                 _ = stop.CancelAsync();
-            }
-        }
-    }
-
-    private sealed class Passing(Signals signals) : IDisposable
-    {
-        public void Dispose()
-        {
-            lock (signals.gate)
-            {
-                signals.child = null;
             }
         }
     }
