@@ -146,7 +146,9 @@ internal sealed class WatchCommand
             ["LOOM_WATCH_VALUE"] = EventText.IsPut(change) ? AsVariable(change.Kv.Value) : null,
             ["LOOM_WATCH_PREVIOUS_VALUE"] = change.PrevKv is { } before ? AsVariable(before.Value) : null,
         };
-        using ChildProcess child = signals.Start(() => ChildProcess.Start(program, variables, change.Kv.Value.Memory, session.Context));
+        using ChildProcess child = signals.Start(() =>
+            ChildProcess.Start(program, variables, change.Kv.Value.Memory, session.Context)
+        );
         int code = await child.Exited.ConfigureAwait(false);
         signals.Stop.ThrowIfCancellationRequested();
         if (code != 0)

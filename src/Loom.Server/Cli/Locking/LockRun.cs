@@ -155,7 +155,9 @@ internal sealed class LockRun : IDisposable
             ["ETCD_LOCK_KEY"] = claim.KeyText,
             ["ETCD_LOCK_REV"] = wonAt.ToString(CultureInfo.InvariantCulture),
         };
-        using ChildProcess child = signals.Start(() => ChildProcess.Start(program!, variables, input: null, session.Context));
+        using ChildProcess child = signals.Start(() =>
+            ChildProcess.Start(program!, variables, input: null, session.Context)
+        );
         mayRelease = false;
         family.Begin(child);
         string? loss = await hold.WaitAsync(child.Exited).ConfigureAwait(false);
