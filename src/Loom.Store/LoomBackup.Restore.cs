@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Backups;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Snapshots;
@@ -19,7 +20,8 @@ public static partial class LoomBackup
     /// the same options, and form the cluster. Its epoch is one higher than the backup's; sessions and alarms of the
     /// old cluster are dropped, and leases go on with the time that they had left.
     /// </summary>
-    /// <param name="path">The backup; it is verified whole first.</param>
+    /// <param name="path">The backup; it is verified whole first. If it is encrypted, then
+    /// <see cref="LoomOptions.BackupKeyFile"/> must name its key file. With a key file it must be encrypted.</param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
     /// anything.</param>
     /// <param name="revisionBump">
@@ -30,7 +32,7 @@ public static partial class LoomBackup
     /// <param name="dryRun">Only verifies, and says what it would do.</param>
     /// <param name="cancellationToken">Ends it; what was made is removed.</param>
     /// <exception cref="LoomException">TargetExists: the directory holds something. CannotOpen: the options contradict
-    /// themselves, or a newer version made the backup. Corruption: it is damaged.</exception>
+    /// themselves, the key file does not fit, or a newer version made the backup. Corruption: it is damaged.</exception>
     /// <exception cref="IOException">The backup cannot be read, or the directory cannot be written. What was made is
     /// removed; what of it cannot be is refused at an open.</exception>
     public static LoomRestoreReport Restore(
@@ -51,11 +53,12 @@ public static partial class LoomBackup
                 throw Faults.TargetExists(copy.DataDirectory);
             }
 
-            InspectedBackup backup = Inspect(path, cancellationToken);
+            LoomBackupKeys? keys = BackupSettings.Keys(copy);
+            InspectedBackup backup = BackupFile.Inspect(path, keys, cancellationToken);
             StateHeader header = Raise(backup, revisionBump);
             if (!dryRun)
             {
-                Make(path, copy, backup, header, revisionBump, cancellationToken);
+                Make(path, keys, copy, backup, header, revisionBump, cancellationToken);
             }
 
             return new LoomRestoreReport
@@ -73,19 +76,6 @@ public static partial class LoomBackup
         catch (RaftException fault)
         {
             throw Faults.Translate(fault, isWrite: false, cancellationToken);
-        }
-    }
-
-    private static InspectedBackup Inspect(string path, CancellationToken cancellationToken)
-    {
-        using FileStream file = OpenToRead(path);
-        try
-        {
-            return BackupInspection.Run(path, file, cancellationToken);
-        }
-        catch (RaftException fault)
-        {
-            throw Faults.OfBackup(path, fault);
         }
     }
 
@@ -116,6 +106,7 @@ public static partial class LoomBackup
 
     private static void Make(
         string path,
+        LoomBackupKeys? keys,
         LoomOptions options,
         InspectedBackup backup,
         StateHeader header,
@@ -135,7 +126,7 @@ public static partial class LoomBackup
             // it is there, which the cluster makes when it forms (S3).
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
             using IStateInstallation installation = machine.BeginInstall(restoration.At, header.Encode());
-            Fill(installation, path, backup, isRaised: bump != 0, cancellationToken);
+            Fill(installation, path, keys, backup, isRaised: bump != 0, cancellationToken);
             installation.Complete();
         }
 
@@ -145,12 +136,13 @@ public static partial class LoomBackup
     private static void Fill(
         IStateInstallation installation,
         string path,
+        LoomBackupKeys? keys,
         InspectedBackup backup,
         bool isRaised,
         CancellationToken cancellationToken
     )
     {
-        using FileStream file = OpenToRead(path);
+        using Stream file = BackupFile.OpenArchive(path, keys, out _);
         using BackupReader reader = new(file);
         NewestOnly newest = new(installation);
         StateIntake intake = new(reader.Header, newest);

@@ -1,7 +1,4 @@
-using Loom.Raft;
-using Loom.Shared;
-using Loom.Store.Model;
-using Loom.Store.Snapshots;
+using Loom.Store.Backups;
 
 namespace Loom.Store;
 
@@ -14,24 +11,44 @@ public static partial class LoomBackup
     /// </summary>
     public const long DefaultRevisionBump = 1_000_000_000;
 
-    private const int BufferBytes = 1 << 20;
-
     /// <summary>Reads a backup to its end and checks every byte and every record of it. Nothing is changed.</summary>
     /// <exception cref="LoomException">Corruption: it is damaged; names the offset. CannotOpen: a newer version made
-    /// it.</exception>
+    /// it, or it is encrypted.</exception>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static LoomBackupReport Verify(string path, CancellationToken cancellationToken = default)
-    {
-        using FileStream file = OpenToRead(path);
-        try
-        {
-            return BackupInspection.Run(path, file, cancellationToken).Report;
-        }
-        catch (RaftException fault)
-        {
-            throw Faults.OfBackup(path, fault);
-        }
-    }
+    public static LoomBackupReport Verify(string path, CancellationToken cancellationToken = default) =>
+        Verify(path, keys: null, cancellationToken);
+
+    /// <summary>Decrypts a backup in memory, and checks every byte and every record of it. Nothing is changed.</summary>
+    /// <param name="path">The backup.</param>
+    /// <param name="keys">One of them must have encrypted the backup. Null: the backup must not be encrypted.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    /// <exception cref="LoomException">Corruption: it is damaged, or was changed; names the offset. CannotOpen: the keys
+    /// do not fit, or a newer version made it.</exception>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    public static LoomBackupReport Verify(
+        string path,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken = default
+    ) => BackupFile.Inspect(path, keys, cancellationToken).Report;
+
+    /// <summary>
+    /// Verifies a backup, and rebuilds its state as a restore does: every record, the key index and the leases. Then it
+    /// compares keys and content hash with what the backup names. It writes nothing, and needs the memory of one key
+    /// index. Every scheduled backup passes this test before it gets its name.
+    /// </summary>
+    /// <inheritdoc cref="Verify(string, LoomBackupKeys, CancellationToken)"/>
+    public static LoomBackupReport TestRestore(
+        string path,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    ) => BackupRehearsal.Run(path, keys, cancellationToken);
+
+    /// <summary>
+    /// The backups in a folder, oldest first: scheduled ones of all members, and other files that begin as a backup does.
+    /// It reads only the first bytes of each file, and needs no key.
+    /// </summary>
+    /// <exception cref="IOException">The folder, or a scheduled backup in it, cannot be read.</exception>
+    public static IReadOnlyList<LoomBackupFile> List(string directory) => BackupListing.Of(directory);
 
     /// <summary>
     /// Writes a backup (<see cref="ILoomStore.OpenBackupAsync"/>, or what came of one) to PATH.part, flushes it, reads
@@ -41,89 +58,36 @@ public static partial class LoomBackup
     /// <exception cref="LoomException">TargetExists: there is such a file, and it may not be replaced. Corruption: what
     /// arrived is no whole backup.</exception>
     /// <exception cref="IOException">The source broke off, or the file cannot be written.</exception>
+    public static Task<LoomBackupReport> SaveAsync(
+        Stream source,
+        string path,
+        bool overwrite = false,
+        CancellationToken cancellationToken = default
+    ) => SaveAsync(source, path, keys: null, overwrite, cancellationToken);
+
+    /// <summary>
+    /// Saves a backup in the same steps, encrypted with the newest of <paramref name="keys"/>. Only encrypted bytes
+    /// reach the disk. Null keys: the backup is not encrypted.
+    /// </summary>
+    /// <inheritdoc cref="SaveAsync(Stream, string, bool, CancellationToken)"/>
     public static async Task<LoomBackupReport> SaveAsync(
         Stream source,
         string path,
+        LoomBackupKeys? keys,
         bool overwrite = false,
         CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(source);
-        RequireFree(path, overwrite);
-        string beside = path + ".part";
-        bool mine = false;
-        try
-        {
-            // Opened exclusively: two backups into one file would leave none.
-            await using (FileStream file = CreateBeside(beside))
-            {
-                mine = true;
-                await source.CopyToAsync(file, BufferBytes, cancellationToken).ConfigureAwait(false);
-                await file.FlushAsync(cancellationToken).ConfigureAwait(false);
-                await Task.Run(() => Posix.FlushData(beside, file.SafeFileHandle), cancellationToken)
-                    .ConfigureAwait(false);
-                Posix.ForgetCached(file.SafeFileHandle);
-            }
-
-            LoomBackupReport report = await Task.Run(() => Verify(beside, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
-            RequireFree(path, overwrite);
-            File.Move(beside, path, overwrite);
-            Posix.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            return report with { Path = path };
-        }
-        catch when (mine)
-        {
-            File.Delete(beside);
-            throw;
-        }
-    }
-
-    /// <summary>
-    /// For its owner only: it holds every value, and hashes of passwords. It is always a new file. One that is there
-    /// may be another user's, who could read what is written into it, or a link to somewhere else.
-    /// </summary>
-    /// <exception cref="IOException">Another backup writes it, or it cannot be removed.</exception>
-    private static FileStream CreateBeside(string path)
-    {
-        if (new FileInfo(path) is { LinkTarget: null, Exists: true })
-        {
-            // Left by a backup that was killed, unless one holds its lock.
-            new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
-        }
-
-        File.Delete(path);
-        FileStreamOptions options = new()
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            Share = FileShare.None,
-            BufferSize = BufferBytes,
-            Options = FileOptions.Asynchronous,
-        };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return new FileStream(path, options);
-    }
-
-    private static FileStream OpenToRead(string path) =>
-        new(
-            path,
-            FileMode.Open,
-            FileAccess.Read,
-            FileShare.Read | FileShare.Delete,
-            BufferBytes,
-            FileOptions.SequentialScan
-        );
-
-    private static void RequireFree(string path, bool overwrite)
-    {
-        if (Directory.Exists(path) || (!overwrite && File.Exists(path)))
-        {
-            throw Faults.TargetExists(path);
-        }
+        return await BackupFile
+            .WriteAsync(
+                path,
+                keys,
+                overwrite,
+                (target, _) => source.CopyToAsync(target, BackupFile.BufferBytes, cancellationToken),
+                part => Verify(part, keys, cancellationToken),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
     }
 }

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Backups;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Records;
@@ -63,7 +64,7 @@ public static class LoomRecovery
     /// </param>
     /// <param name="backup">
     /// The file for the backup. Further members of the new cluster are restored from it. One that is there must hold the
-    /// same state.
+    /// same state. It is encrypted if <paramref name="options"/> has a <see cref="LoomOptions.BackupKeyFile"/>.
     /// </param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
     /// anything, except what an interrupted call left.</param>
@@ -93,7 +94,8 @@ public static class LoomRecovery
             using LoomStateMachine machine = MachineOf(directory);
             using RaftReplay replay = directory.Replay(machine);
             RequireSame(best, replay);
-            LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, cancellationToken) : null;
+            LoomBackupKeys? keys = BackupSettings.Keys(options);
+            LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, keys, cancellationToken) : null;
             if (saved is not null && !IsOf(saved, replay))
             {
                 throw Faults.TargetExists(backup);
@@ -107,7 +109,7 @@ public static class LoomRecovery
 
             if (saved is null)
             {
-                await SaveAsync(replay, backup, cancellationToken).ConfigureAwait(false);
+                await SaveAsync(replay, backup, keys, cancellationToken).ConfigureAwait(false);
             }
         }
         catch (RaftException fault)
@@ -118,13 +120,13 @@ public static class LoomRecovery
         return LoomBackup.Restore(backup, options, revisionBump, cancellationToken: cancellationToken);
     }
 
-    private static async Task SaveAsync(RaftReplay replay, string backup, CancellationToken cancellationToken)
+    private static async Task SaveAsync(RaftReplay replay, string backup, LoomBackupKeys? keys, CancellationToken cancellationToken)
     {
         replay.ApplyTo(replay.LastIndex, cancellationToken);
         LoomBackupStream archive = new(replay.Capture(header => WithEpochOf(replay, header)));
         await using (archive.ConfigureAwait(false))
         {
-            _ = await LoomBackup.SaveAsync(archive, backup, cancellationToken: cancellationToken).ConfigureAwait(false);
+            _ = await LoomBackup.SaveAsync(archive, backup, keys, cancellationToken: cancellationToken).ConfigureAwait(false);
         }
     }
 

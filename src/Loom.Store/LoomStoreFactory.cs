@@ -2,6 +2,7 @@ using System.Numerics;
 using Loom.Raft;
 using Loom.Shared;
 using Loom.Store.Apply;
+using Loom.Store.Backups;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
 using Loom.Store.Model;
@@ -32,7 +33,7 @@ internal static class LoomStoreFactory
         }
 
         LoomOptions copy = options.Copy();
-        List<string> faults = copy.Faults();
+        List<string> faults = [.. copy.Faults(), .. BackupSettings.Faults(copy)];
         if (faults.Count > 0)
         {
             throw new LoomException(
@@ -58,13 +59,15 @@ internal static class LoomStoreFactory
             }
 
             WarnAtStart(copy, node);
-            return new StoreReplica(
+            StoreReplica replica = new(
                 node,
                 machine,
                 copy,
                 () => Posix.FreeBytes(copy.DataDirectory),
                 metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
             );
+            replica.Backups = ScheduledBackups.Start(replica);
+            return replica;
         }
         catch (Exception exception)
         {

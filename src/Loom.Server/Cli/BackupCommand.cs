@@ -17,12 +17,13 @@ internal static class BackupCommand
         );
         command.Arguments.Add(file);
         command.Options.Add(force);
+        BackupKeyOption key = new(command, "encrypt the backup with the newest key of this file");
         common.SetAction(command, async (parsed, session) =>
         {
             string path = parsed.GetValue(file)!;
             await using SnapshotSource source = new(session);
             LoomBackupReport report = await LocalFiles
-                .RunAsync(() => LoomBackup.SaveAsync(source, path, parsed.GetValue(force), session.CancellationToken))
+                .RunAsync(() => LoomBackup.SaveAsync(source, path, key.Load(parsed), parsed.GetValue(force), session.CancellationToken))
                 .ConfigureAwait(false);
             BackupText.Write(session.Data, report);
             return ExitCode.Ok;

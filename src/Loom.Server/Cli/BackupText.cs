@@ -19,6 +19,11 @@ internal static class BackupText
                 json.WriteNumber("records", report.Records);
                 json.WriteNumber("bytes", report.Bytes);
                 json.WriteString("hash", report.Hash);
+                if (report.KeyId is not null)
+                {
+                    json.WriteString("key_id", report.KeyId);
+                }
+
                 json.WriteNumber("index", report.Index);
                 json.WriteNumber("term", report.Term);
                 json.WriteString("cluster_id", Hex(report.ClusterId));
@@ -36,6 +41,11 @@ internal static class BackupText
         data.Fact("keys", string.Create(CultureInfo.InvariantCulture, $"{report.Keys}, {report.Records} records"));
         data.Fact("bytes", string.Create(CultureInfo.InvariantCulture, $"{report.Bytes}"));
         data.Fact("hash", report.Hash);
+        if (report.KeyId is not null)
+        {
+            data.Fact("key id", report.KeyId);
+        }
+
         data.Fact(
             "source",
             string.Create(

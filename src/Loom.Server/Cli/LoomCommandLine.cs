@@ -90,6 +90,7 @@ internal static class LoomCommandLine
                     PlanCommand.Create(common),
                     AutopilotCommand.Create(common),
                     BackupCommand.Create(common),
+                    BackupsCommands.Create(common),
                     RestoreCommand.Create(common),
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),

@@ -34,6 +34,7 @@ internal static class RestoreCommand
         );
         command.Arguments.Add(file);
         member.AddTo(command);
+        BackupKeyOption key = new(command);
         foreach (Option option in (Option[])[bump, compacted, dryRun])
         {
             command.Options.Add(option);
@@ -42,6 +43,7 @@ internal static class RestoreCommand
         common.SetAction(command, async (parsed, session) =>
         {
             LoomOptions options = member.Read(parsed);
+            options.BackupKeyFile = key.Path(parsed) ?? "";
             if (parsed.GetValue(compacted) && parsed.GetValue(bump) == 0)
             {
                 throw new CommandException(

@@ -21,6 +21,7 @@ internal static class VerifyCommand
             "Check every checksum of a backup, or of a data directory and whether a member would start from it; exit code 1 if it is damaged"
         );
         command.Arguments.Add(path);
+        BackupKeyOption key = new(command);
         common.SetAction(command, async (parsed, session) =>
         {
             string name = parsed.GetValue(path)!;
@@ -34,15 +35,15 @@ internal static class VerifyCommand
             }
 
             return await LocalFiles
-                .RunAsync(() => File.Exists(name) ? VerifyBackup(name, session) : VerifyDirectory(name, session.Data))
+                .RunAsync(() => File.Exists(name) ? VerifyBackup(name, key.Load(parsed), session) : VerifyDirectory(name, session.Data))
                 .ConfigureAwait(false);
         });
         return command;
     }
 
-    private static int VerifyBackup(string path, CommandSession session)
+    private static int VerifyBackup(string path, LoomBackupKeys? keys, CommandSession session)
     {
-        BackupText.Write(session.Data, LoomBackup.Verify(path, session.CancellationToken));
+        BackupText.Write(session.Data, LoomBackup.Verify(path, keys, session.CancellationToken));
         return ExitCode.Ok;
     }
 

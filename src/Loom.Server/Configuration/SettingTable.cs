@@ -49,6 +49,11 @@ internal static class SettingTable
             "0",
             "history to keep: hours or a duration such as 30m, or a number of revisions; 0: all"
         ),
+        Setting.Of("backup-schedule", StoreOptionTable.BackupSchedule),
+        Setting.Of("backup-dir", StoreOptionTable.BackupDirectory),
+        Setting.Of("backup-key-file", StoreOptionTable.BackupKeyFile),
+        Setting.Of("backup-keep", Integer, StoreOptionTable.BackupKeep),
+        Setting.Of("backup-keep-days", Integer, StoreOptionTable.BackupKeepDays),
         Setting.Of("snapshot-count", Integer, RaftOptionTable.SnapshotCount),
         Setting.Of("watch-progress-notify-interval", Duration, StoreOptionTable.WatchProgressInterval),
         new(

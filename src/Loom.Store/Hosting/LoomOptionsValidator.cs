@@ -1,3 +1,4 @@
+using Loom.Store.Backups;
 using Microsoft.Extensions.Options;
 
 namespace Loom.Store.Hosting;
@@ -7,7 +8,7 @@ internal sealed class LoomOptionsValidator : IValidateOptions<LoomOptions>
 {
     public ValidateOptionsResult Validate(string? name, LoomOptions options)
     {
-        List<string> faults = options.Faults();
+        List<string> faults = [.. options.Faults(), .. BackupSettings.Faults(options)];
         string whose = string.IsNullOrEmpty(name) ? "" : $"In the store '{name}': ";
         return faults.Count == 0
             ? ValidateOptionsResult.Success

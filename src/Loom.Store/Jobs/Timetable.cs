@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Cronos;
+using Loom.Store.Backups;
 using static Loom.Store.Conditions;
 
 namespace Loom.Store.Jobs;
@@ -99,23 +99,6 @@ internal static class Timetable
             );
         }
 
-        return Parse(cron).GetNextOccurrence(after, found)?.ToUniversalTime();
-    }
-
-    private static CronExpression Parse(string cron)
-    {
-        bool hasSeconds = cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length == 6;
-        try
-        {
-            return CronExpression.Parse(cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
-        }
-        catch (Exception fault) when (fault is FormatException or ArgumentException or MissingSeedException)
-        {
-            throw new ArgumentException(
-                $"'{cron}' is not a cron expression: {fault.Message} Nothing was written. Write five fields, such as '30 2 * * *'.",
-                nameof(cron),
-                fault
-            );
-        }
+        return CronText.Parse(cron).GetNextOccurrence(after, found)?.ToUniversalTime();
     }
 }

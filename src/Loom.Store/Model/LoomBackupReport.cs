@@ -12,7 +12,11 @@ public sealed record LoomBackupReport
     public required long Bytes { get; init; }
 
     /// <summary>SHA-256 of everything in it but itself, the last 32 bytes; in hexadecimal digits.</summary>
+    /// <remarks>For an encrypted backup it is the hash of the decrypted bytes.</remarks>
     public required string Hash { get; init; }
+
+    /// <summary>The id of the key that encrypts the file; null: it is not encrypted.</summary>
+    public string? KeyId { get; init; }
 
     /// <summary>Revision of the state.</summary>
     public required long Revision { get; init; }

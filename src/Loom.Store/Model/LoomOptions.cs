@@ -188,6 +188,37 @@ public sealed class LoomOptions
     public int PasswordCost { get; set; } = StoreOptionTable.PasswordCost.Default;
 
     /// <summary>
+    /// When this member writes a backup into <see cref="BackupDirectory"/>: an interval such as <c>6h</c>, or a cron
+    /// expression in UTC such as <c>30 2 * * *</c>. A member without a backup, or one that missed a time, takes one when
+    /// it opens. A member without a quorum takes none. Default "": no scheduled backups.
+    /// </summary>
+    public string BackupSchedule { get; set; } = StoreOptionTable.BackupSchedule.Default;
+
+    /// <summary>
+    /// The folder of the scheduled backups, outside <see cref="DataDirectory"/>. It is made if it is missing. Members
+    /// may share it. A file gets its name after it is flushed and has passed a test restore. Default "".
+    /// </summary>
+    public string BackupDirectory { get; set; } = StoreOptionTable.BackupDirectory.Default;
+
+    /// <summary>
+    /// The key file that encrypts scheduled backups, and that decrypts the backup of a restore
+    /// (<c>LoomBackupKeys.Create</c> makes one). It is read again for each backup. Default "": no encryption.
+    /// </summary>
+    public string BackupKeyFile { get; set; } = StoreOptionTable.BackupKeyFile.Default;
+
+    /// <summary>
+    /// How many of its newest scheduled backups this member keeps. It deletes older ones only after a new one has passed
+    /// its test restore. Default 7; 1 to 10000.
+    /// </summary>
+    public int BackupKeep { get; set; } = StoreOptionTable.BackupKeep.Default;
+
+    /// <summary>
+    /// This member also keeps the newest backup of each of so many days, in UTC. Days without a backup do not count.
+    /// Default 0; 0 to 10000.
+    /// </summary>
+    public int BackupKeepDays { get; set; } = StoreOptionTable.BackupKeepDays.Default;
+
+    /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time. Default empty.
     /// </summary>
     public IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
@@ -258,6 +289,8 @@ public sealed class LoomOptions
             .. AutoCompactionPeriod != TimeSpan.Zero && AutoCompactionRevisions > 0
                 ? ["AutoCompactionPeriod and AutoCompactionRevisions are both set: set one of them to 0."]
                 : (string[])[],
+            .. StoreOptionTable.BackupKeep.Faults(BackupKeep),
+            .. StoreOptionTable.BackupKeepDays.Faults(BackupKeepDays),
             .. StoreOptionTable.WatchProgressInterval.Faults(WatchProgressInterval),
             .. StoreOptionTable.AuthTokenTimeToLive.Faults(AuthTokenTimeToLive),
             .. StoreOptionTable.PasswordCost.Faults(PasswordCost),

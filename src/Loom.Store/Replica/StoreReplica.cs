@@ -73,6 +73,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The clock by which callers renew their leases.</summary>
     public TimeProvider Time { get; private set; }
 
+    /// <summary>The scheduled backups, whose type lies on a higher floor. They end first when the replica closes.</summary>
+    public IAsyncDisposable? Backups { get; set; }
+
     public LocalReads Reads { get; }
 
     public HashQueue Hashes { get; }
@@ -131,6 +134,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
+        await (Backups?.DisposeAsync() ?? default).ConfigureAwait(false);
         await trimming.DisposeAsync().ConfigureAwait(false);
         await watches.DisposeAsync().ConfigureAwait(false);
         await duties.DisposeAsync().ConfigureAwait(false);

@@ -49,6 +49,9 @@ internal static class BackupArchive
     private const uint Magic = 0x4B42_4D4C;
     private const ushort Format = 1;
 
+    /// <summary>What every archive begins with.</summary>
+    public static ReadOnlySpan<byte> MagicBytes => "LMBK"u8;
+
     public static void WritePreamble(Span<byte> bytes)
     {
         bytes[..PreambleBytes].Clear();

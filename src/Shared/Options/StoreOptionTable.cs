@@ -93,6 +93,29 @@ internal static class StoreOptionTable
             Least = 0,
         };
 
+    public static TextOption BackupSchedule { get; } =
+        new(nameof(BackupSchedule), "", "when this member writes a backup: an interval such as 6h, or a cron expression in UTC");
+
+    public static TextOption BackupDirectory { get; } =
+        new(nameof(BackupDirectory), "", "folder of the scheduled backups; members may share it");
+
+    public static TextOption BackupKeyFile { get; } =
+        new(nameof(BackupKeyFile), "", "key file that encrypts the scheduled backups; loom backups key makes one");
+
+    public static RangeOption<int> BackupKeep { get; } =
+        new(nameof(BackupKeep), 7, OptionText.Count, "how many of its newest scheduled backups this member keeps")
+        {
+            Least = 1,
+            Most = 10_000,
+        };
+
+    public static RangeOption<int> BackupKeepDays { get; } =
+        new(nameof(BackupKeepDays), 0, OptionText.Count, "this member also keeps the newest backup of each of so many days")
+        {
+            Least = 0,
+            Most = 10_000,
+        };
+
     public static RangeOption<TimeSpan> WatchProgressInterval { get; } =
         new(
             nameof(WatchProgressInterval),

@@ -17,6 +17,11 @@ internal sealed class FlagsPageTests
         "datacenter",
         "placement-goal",
         "min-free-disk-bytes",
+        "backup-schedule",
+        "backup-dir",
+        "backup-key-file",
+        "backup-keep",
+        "backup-keep-days",
         "autopilot-patience",
         "preferred-datacenters",
     ];

@@ -1,0 +1,163 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using Loom.Server.Errors;
+using Loom.Store;
+
+namespace Loom.Server.Cli;
+
+/// <summary><c>loom backups</c>: the backups in a folder, and their keys. No command here calls a member.</summary>
+internal static class BackupsCommands
+{
+    public static Command Create(CommandLineOptions common) =>
+        new("backups", "List and test the backups in a folder, and make their keys")
+        {
+            List(common),
+            Test(common),
+            Key(common),
+        };
+
+    private static Command List(CommandLineOptions common)
+    {
+        Argument<string> folder = new("directory") { Description = "the folder of the backups" };
+        Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            IReadOnlyList<LoomBackupFile> files = await LocalFiles
+                .RunAsync(() => LoomBackup.List(NotEmpty(parsed, folder)))
+                .ConfigureAwait(false);
+            Write(session.Data, files);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Command Test(CommandLineOptions common)
+    {
+        Argument<string> path = new("path") { Description = "a backup, or a folder for its newest backup" };
+        Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails") { path };
+        BackupKeyOption key = new(command);
+        common.SetAction(command, async (parsed, session) =>
+        {
+            LoomBackupReport report = await LocalFiles
+                .RunAsync(() =>
+                    LoomBackup.TestRestore(FileOf(NotEmpty(parsed, path)), key.Load(parsed), session.CancellationToken)
+                )
+                .ConfigureAwait(false);
+            BackupText.Write(session.Data, report);
+            session.Note("note: the test restore has passed, and nothing was written");
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static Command Key(CommandLineOptions common)
+    {
+        Argument<string> file = new("file") { Description = "the key file" };
+        Option<bool> rotate = new("--rotate")
+        {
+            Description = "add a new key to FILE; its older keys stay, and decrypt the older backups",
+        };
+        Command command = new("key", "Make a file with a key that encrypts backups") { file, rotate };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            string path = NotEmpty(parsed, file);
+            LoomBackupKeys keys = await LocalFiles
+                .RunAsync(() => parsed.GetValue(rotate) ? LoomBackupKeys.Rotate(path) : LoomBackupKeys.Create(path))
+                .ConfigureAwait(false);
+            Write(session.Data, path, keys.Ids);
+            session.Note($"note: keep a copy of {path} in a safe place; without it the backups cannot be restored");
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static string NotEmpty(ParseResult parsed, Argument<string> argument) =>
+        parsed.GetValue(argument) is { Length: > 0 } path
+            ? path
+            : throw new CommandException(ExitCode.Usage, $"the {argument.Name} is empty", "write a path");
+
+    private static string FileOf(string path) =>
+        !Directory.Exists(path) ? path
+        : LoomBackup.List(path) is [.., var newest] ? newest.Path
+        : throw new CommandException(ExitCode.Failure, $"{path} holds no backup", "name the --backup-dir of a member");
+
+    private static void Write(DataWriter data, string path, IReadOnlyList<string> ids)
+    {
+        if (data.IsJson)
+        {
+            data.Json(json =>
+            {
+                json.WriteString("file", path);
+                json.WriteString("key_id", ids[^1]);
+                DataWriter.Texts(json, "older_key_ids", ids.SkipLast(1));
+            });
+            return;
+        }
+
+        data.Fact("file", path);
+        data.Fact("key id", ids[^1]);
+        if (ids.Count > 1)
+        {
+            data.Fact("older keys", string.Join(", ", ids.SkipLast(1)));
+        }
+    }
+
+    private static void Write(DataWriter data, IReadOnlyList<LoomBackupFile> files)
+    {
+        switch (data.Mode)
+        {
+            case OutputMode.Json:
+                data.Json(json =>
+                {
+                    json.WriteStartArray("backups");
+                    foreach (LoomBackupFile file in files)
+                    {
+                        json.WriteStartObject();
+                        Write(json, file);
+                        json.WriteEndObject();
+                    }
+
+                    json.WriteEndArray();
+                });
+                break;
+            case OutputMode.JsonLines:
+                foreach (LoomBackupFile file in files)
+                {
+                    data.Json(json => Write(json, file));
+                }
+
+                break;
+            default:
+                data.Table(["TIME", "MEMBER", "REVISION", "BYTES", "KEY ID", "FILE"], [.. files.Select(Row)], isWide: true);
+                break;
+        }
+    }
+
+    private static string[] Row(LoomBackupFile file) =>
+        [
+            Time(file),
+            file.Member ?? "-",
+            file.Revision?.ToString(CultureInfo.InvariantCulture) ?? "-",
+            file.Bytes.ToString(CultureInfo.InvariantCulture),
+            file.KeyId ?? "-",
+            file.Path,
+        ];
+
+    private static void Write(Utf8JsonWriter json, LoomBackupFile file)
+    {
+        json.WriteString("file", file.Path);
+        json.WriteString("time", Time(file));
+        json.WriteNumber("bytes", file.Bytes);
+        json.WriteString("key_id", file.KeyId);
+        if (file is { Revision: { } revision, ClusterId: { } cluster })
+        {
+            json.WriteString("member", file.Member);
+            json.WriteString("cluster_id", cluster.ToString("x", CultureInfo.InvariantCulture));
+            json.WriteNumber("revision", revision);
+        }
+    }
+
+    private static string Time(LoomBackupFile file) =>
+        file.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
+}

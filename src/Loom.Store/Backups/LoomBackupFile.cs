@@ -1,0 +1,26 @@
+namespace Loom.Store;
+
+/// <summary>A backup in a folder, as its name and its first bytes describe it. It was not verified.</summary>
+public sealed record LoomBackupFile
+{
+    /// <summary>The file.</summary>
+    public required string Path { get; init; }
+
+    /// <summary>Its length.</summary>
+    public required long Bytes { get; init; }
+
+    /// <summary>When a scheduled backup began. For another backup, when the file was last written.</summary>
+    public required DateTimeOffset Time { get; init; }
+
+    /// <summary>The member that wrote it; null: the file has not the name of a scheduled backup.</summary>
+    public string? Member { get; init; }
+
+    /// <summary>The cluster that it is of; null as for <see cref="Member"/>.</summary>
+    public ulong? ClusterId { get; init; }
+
+    /// <summary>The revision of its state; null as for <see cref="Member"/>.</summary>
+    public long? Revision { get; init; }
+
+    /// <summary>The key that encrypts it (<see cref="LoomBackupKeys.Ids"/>); null: it names no key.</summary>
+    public string? KeyId { get; init; }
+}

@@ -1,0 +1,164 @@
+using System.Buffers;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Loom.Shared;
+using Loom.Store.Backups;
+using Loom.Store.Model;
+
+namespace Loom.Store;
+
+/// <summary>
+/// The keys of a key file for backups. The last key of the file encrypts, and every key decrypts. Keep a copy of the
+/// file away from the members and the backups: without its key, an encrypted backup cannot be restored.
+/// </summary>
+public sealed class LoomBackupKeys
+{
+    private const string Prefix = "LOOM-BACKUP-KEY-1-";
+    private const int MaxFileBytes = 64 * 1024;
+    private const string Introduction =
+        "# Keys for backups of Loom. The last key encrypts, and every key decrypts.\n"
+        + "# Keep a copy of this file in a safe place. Without its key, a backup cannot be restored.\n";
+
+    private readonly List<(string Id, byte[] Key)> keys;
+
+    private LoomBackupKeys(string path, List<(string Id, byte[] Key)> keys) => (Source, this.keys) = (path, keys);
+
+    /// <summary>
+    /// The ids of the keys, oldest first: 16 hexadecimal digits each. An id is no secret. Each backup names the id of
+    /// its key.
+    /// </summary>
+    public IReadOnlyList<string> Ids => [.. keys.Select(key => key.Id)];
+
+    /// <summary>The file that the keys were read from.</summary>
+    internal string Source { get; }
+
+    /// <summary>The key that encrypts.</summary>
+    internal (string Id, byte[] Key) Newest => keys[^1];
+
+    /// <summary>Reads a key file of at most 64 KiB.</summary>
+    /// <exception cref="LoomException">CannotOpen: it is no key file. The message holds nothing of its text.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    public static LoomBackupKeys Load(string path)
+    {
+        using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        return Read(path, file);
+    }
+
+    /// <summary>Makes a key file with one random key of 256 bits, durably. Only its owner may read the file.</summary>
+    /// <exception cref="LoomException">TargetExists: there is such a file, and it stays as it is.</exception>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public static LoomBackupKeys Create(string path)
+    {
+        BackupFile.RequireFree(path, overwrite: false);
+        using (FileStream file = BackupFile.CreatePrivate(path))
+        {
+            Append(path, file, Introduction + NewKey());
+        }
+
+        Posix.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        return Load(path);
+    }
+
+    /// <summary>
+    /// Adds a new key at the end of a key file, durably. It encrypts from now on. The older keys stay, so older backups
+    /// can still be read. A member uses the new key for its next backup, without a restart.
+    /// </summary>
+    /// <exception cref="LoomException">CannotOpen: it is no key file, or it is full. Nothing was changed.</exception>
+    /// <exception cref="IOException">The file cannot be read or written.</exception>
+    public static LoomBackupKeys Rotate(string path)
+    {
+        // Appended in place: the file keeps its owner and mode, and no crash can take an older key away.
+        using (FileStream file = new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Read, bufferSize: 0))
+        {
+            _ = Read(path, file);
+            string key = NewKey();
+            if (file.Length + key.Length > MaxFileBytes)
+            {
+                throw Unusable(path, "is full", "Remove the keys that no backup needs any more");
+            }
+
+            Append(path, file, key);
+        }
+
+        return Load(path);
+    }
+
+    /// <summary>The key with this id; null: the file has none.</summary>
+    internal byte[]? Find(string id) => keys.Find(key => key.Id == id).Key;
+
+    private static LoomBackupKeys Read(string path, Stream file)
+    {
+        const string MakeOne = "Name a file that loom backups key, or LoomBackupKeys.Create, has made";
+        byte[] bytes = new byte[MaxFileBytes + 1];
+        int length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        if (length > MaxFileBytes)
+        {
+            throw Unusable(path, "is larger than 64 KiB", MakeOne);
+        }
+
+        // An editor on Windows may have put a byte order mark first.
+        string[] lines = Encoding.UTF8.GetString(bytes, 0, length).TrimStart('\uFEFF').Split('\n');
+        List<(string, byte[])> keys = [];
+        for (int i = 0; i < lines.Length; i++)
+        {
+            if (lines[i].Trim() is [not '#', ..] line)
+            {
+                byte[] key =
+                    Parse(line)
+                    ?? throw Unusable(
+                        path,
+                        $"has neither a key nor a comment in line {i + 1}",
+                        $"A key is {Prefix} and 64 hexadecimal digits. {MakeOne}"
+                    );
+                keys.Add((IdOf(key), key));
+            }
+        }
+
+        return keys.Count > 0 ? new LoomBackupKeys(path, keys) : throw Unusable(path, "holds no key", MakeOne);
+    }
+
+    private static byte[]? Parse(string line)
+    {
+        byte[] key = new byte[SegmentCipher.KeyBytes];
+        return
+            line.StartsWith(Prefix, StringComparison.Ordinal)
+            && line.Length == Prefix.Length + (2 * key.Length)
+            && Convert.FromHexString(line.AsSpan(Prefix.Length), key, out _, out _) == OperationStatus.Done
+            ? key
+            : null;
+    }
+
+    private static string IdOf(byte[] key) =>
+        Convert.ToHexStringLower(
+            HKDF.DeriveKey(HashAlgorithmName.SHA256, key, SegmentCipher.KeyIdBytes, info: [.. "loom backup key id"u8])
+        );
+
+    private static string NewKey()
+    {
+        byte[] key = RandomNumberGenerator.GetBytes(SegmentCipher.KeyBytes);
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"\n# key {IdOf(key)}, made {DateTimeOffset.UtcNow:yyyy-MM-dd}\n{Prefix}{Convert.ToHexString(key)}\n"
+        );
+    }
+
+    private static void Append(string path, FileStream file, string text)
+    {
+        long before = file.Length;
+        try
+        {
+            file.Write(Encoding.ASCII.GetBytes(text));
+            Posix.FlushData(path, file.SafeFileHandle);
+        }
+        catch (IOException)
+        {
+            // Half a key would make the whole file unusable.
+            file.SetLength(before);
+            throw;
+        }
+    }
+
+    private static LoomException Unusable(string path, string what, string fix) =>
+        new(LoomErrorCode.CannotOpen, $"LOOM1019: The key file {path} {what}. Nothing was changed. {fix}.");
+}

@@ -1,0 +1,16 @@
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Backups;
+
+/// <summary>The log events of scheduled backups (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+internal static class BackupEvents
+{
+    public const string Category = "Loom.Store.Backups";
+
+    public static readonly EventId BackupsScheduled = new(3501, nameof(BackupsScheduled));
+    public static readonly EventId BackupsNotEncrypted = new(3502, nameof(BackupsNotEncrypted));
+    public static readonly EventId BackupTaken = new(3503, nameof(BackupTaken));
+    public static readonly EventId BackupFailed = new(3504, nameof(BackupFailed));
+    public static readonly EventId BackupDeleted = new(3505, nameof(BackupDeleted));
+    public static readonly EventId BackupNotDeleted = new(3506, nameof(BackupNotDeleted));
+}

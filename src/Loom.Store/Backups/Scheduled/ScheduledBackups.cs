@@ -1,0 +1,207 @@
+using System.Diagnostics.Metrics;
+using Loom.Store.Diagnostics;
+using Loom.Store.Replica;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Loom.Store.Backups;
+
+/// <summary>
+/// Takes the scheduled backups of one member, one at a time. The folder is its only memory, and it agrees on nothing
+/// with the other members (decision 0049). No failure here reaches the member.
+/// </summary>
+internal sealed class ScheduledBackups : IAsyncDisposable
+{
+    // A step is short, so a clock that was set, or a machine that slept, delays no backup for long.
+    private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ShortStep = TimeSpan.FromMilliseconds(250);
+
+    // Longer than an election, or than members take that are started together.
+    private static readonly TimeSpan QuorumPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(1);
+
+    private readonly StoreReplica replica;
+    private readonly LoomOptions options;
+    private readonly BackupTimes times;
+    private readonly TimeProvider time;
+    private readonly ILogger log;
+    private readonly Meter meter;
+    private readonly CancellationTokenSource closing = new();
+    private readonly Task running;
+    private long lastSuccess;
+    private long failures;
+
+    private ScheduledBackups(StoreReplica replica)
+    {
+        this.replica = replica;
+        (options, time) = (replica.Options, replica.Time);
+        times = BackupTimes.Parse(options.BackupSchedule)!;
+        log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
+        meter = CreateMeter();
+        CancellationToken stop = closing.Token;
+        running = Task.Run(() => RunAsync(stop));
+    }
+
+    /// <summary>Null: the options schedule no backups. The caller has checked them.</summary>
+    public static ScheduledBackups? Start(StoreReplica replica) =>
+        BackupSettings.AreScheduled(replica.Options) ? new ScheduledBackups(replica) : null;
+
+    /// <summary>Ends a backup that runs. One that hangs in its disk is left behind: the member must close.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await closing.CancelAsync().ConfigureAwait(false);
+        await running.WaitAsync(ClosePatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        closing.Dispose();
+        meter.Dispose();
+    }
+
+    private Meter CreateMeter()
+    {
+        Meter created = new(
+            new MeterOptions(StoreMetrics.MeterName)
+            {
+                Tags =
+                [
+                    new(StoreMetrics.MemberTag, options.Name),
+                    new(StoreMetrics.DirectoryTag, Path.GetFullPath(options.DataDirectory)),
+                ],
+            }
+        );
+        _ = created.CreateObservableGauge(
+            "loom.backup.last_success_timestamp",
+            () => Volatile.Read(ref lastSuccess),
+            "s",
+            "Unix time at which the last good scheduled backup of this member began; 0: there is none."
+        );
+        _ = created.CreateObservableCounter(
+            "loom.backup.failures",
+            () => Volatile.Read(ref failures),
+            description: "Attempts of scheduled backups that failed since this member started."
+        );
+        return created;
+    }
+
+    private async Task RunAsync(CancellationToken stop)
+    {
+        Announce();
+        while (replica.Status.Raft.ClusterId == 0)
+        {
+            await Task.Delay(ShortStep, time, stop).ConfigureAwait(false);
+        }
+
+        OwnBackups own = new(options, replica.Status.Raft.ClusterId, log);
+        DateTimeOffset? last = null;
+        for (int inRow = 0; ; )
+        {
+            try
+            {
+                last ??= Recall(own);
+                await WaitUntilDueAsync(last, stop).ConfigureAwait(false);
+                last = await TakeAsync(own, stop).ConfigureAwait(false);
+                inRow = 0;
+            }
+            catch (Exception fault) when (!stop.IsCancellationRequested)
+            {
+                TimeSpan pause = times.PauseAfter(++inRow, time.GetUtcNow());
+                log.LogError(
+                    BackupEvents.BackupFailed,
+                    "The scheduled backup into {Directory} failed. The older backups stay, and this member tries again in {Seconds} s. {Reason}",
+                    options.BackupDirectory,
+                    Math.Ceiling(pause.TotalSeconds),
+                    fault.Message
+                );
+                _ = Interlocked.Increment(ref failures);
+                await Task.Delay(pause, time, stop).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private void Announce()
+    {
+        log.LogInformation(
+            BackupEvents.BackupsScheduled,
+            "This member writes backups into {Directory} on the schedule '{Schedule}'. It keeps the newest {Keep}, and one for each of {Days} days.",
+            Path.GetFullPath(options.BackupDirectory),
+            options.BackupSchedule,
+            options.BackupKeep,
+            options.BackupKeepDays
+        );
+        if (string.IsNullOrEmpty(options.BackupKeyFile))
+        {
+            log.LogWarning(
+                BackupEvents.BackupsNotEncrypted,
+                "The scheduled backups are not encrypted, and they hold every value. To encrypt them, set --backup-key-file (LoomOptions.BackupKeyFile)."
+            );
+        }
+    }
+
+    /// <summary>When the newest backup in the folder began. A time in the future would silence the alert on its age.</summary>
+    private DateTimeOffset? Recall(OwnBackups own)
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        DateTimeOffset? last = own.List().Find(name => name.Time <= now)?.Time;
+        Volatile.Write(ref lastSuccess, last?.ToUnixTimeSeconds() ?? 0);
+        return last;
+    }
+
+    private async Task WaitUntilDueAsync(DateTimeOffset? last, CancellationToken stop)
+    {
+        for (DateTimeOffset now = time.GetUtcNow(); !times.IsDue(last, now); now = time.GetUtcNow())
+        {
+            double left = Math.Ceiling((times.After(last!.Value) - now).TotalMilliseconds);
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(left, LongestStep.TotalMilliseconds)), time, stop)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns when the backup began.</summary>
+    private async Task<DateTimeOffset> TakeAsync(OwnBackups own, CancellationToken stop)
+    {
+        await CatchUpAsync(stop).ConfigureAwait(false);
+        DateTimeOffset began = time.GetUtcNow();
+        long clock = time.GetTimestamp();
+        LoomBackupReport report = await new BackupAttempt(replica, own).RunAsync(began, stop).ConfigureAwait(false);
+        Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
+        log.LogInformation(
+            BackupEvents.BackupTaken,
+            "The backup {Path} has passed its test restore: revision {Revision}, {Keys} keys, {Bytes} bytes, {Seconds:0.0} s, hash {Hash}.",
+            report.Path,
+            report.Revision,
+            report.Keys,
+            report.Bytes,
+            time.GetElapsedTime(clock).TotalSeconds,
+            report.Hash
+        );
+        return began;
+    }
+
+    /// <summary>
+    /// Waits until this member has every acknowledged write. A member that is cut off or far behind writes no backup:
+    /// it would look new, and would push a good one out.
+    /// </summary>
+    private async Task CatchUpAsync(CancellationToken stop)
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        TimeSpan patience = new[] { QuorumPatience, times.After(now) - now }.Min();
+        long since = time.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                await replica.WaitAsync(ReadConsistency.Linearizable, stop).ConfigureAwait(false);
+                return;
+            }
+            catch (LoomException fault) when (time.GetElapsedTime(since) >= patience)
+            {
+                throw new IOException(
+                    $"This member cannot confirm that it has the newest writes. To save what it has, run loom backup. {fault.Message}",
+                    fault
+                );
+            }
+            catch (LoomException)
+            {
+                await Task.Delay(ShortStep, time, stop).ConfigureAwait(false);
+            }
+        }
+    }
+}

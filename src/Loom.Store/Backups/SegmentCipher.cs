@@ -1,0 +1,128 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Loom.Raft;
+using Loom.Shared;
+using Loom.Store.Snapshots;
+
+namespace Loom.Store.Backups;
+
+/// <summary>
+/// The cipher of one encrypted backup. Behind a preamble of ours it is the STREAM construction, laid out as Tink's
+/// AES256_GCM_HKDF_1MB, with the preamble as associated data (docs/data-files.md).
+/// <code>
+///  0 u32 magic "LMBE" | 4 u16 format = 1 | 6 u16 zero | 8 key id, 8 bytes | 16 u32 CRC-32C of bytes 0 to 15
+/// 20 u8 = 40 | 21 salt, 32 bytes | 53 nonce prefix, 7 bytes
+/// 60 segments: ciphertext | tag, 16 bytes
+/// </code>
+/// A nonce holds the number of its segment, and whether it is the last. So no segment can be moved or left out.
+/// </summary>
+internal sealed class SegmentCipher : IDisposable
+{
+    public const int PreambleBytes = 20;
+    public const int HeadBytes = PreambleBytes + SchemeHeaderBytes;
+    public const int KeyBytes = 32;
+    public const int KeyIdBytes = 8;
+    public const int TagBytes = 16;
+    public const int SegmentBytes = 1 << 20;
+
+    private const ushort Format = 1;
+    private const int SaltBytes = 32;
+    private const int PrefixBytes = 7;
+    private const int SchemeHeaderBytes = 1 + SaltBytes + PrefixBytes;
+
+    private readonly AesGcm aes;
+    private readonly byte[] nonce = new byte[12];
+    private uint number;
+
+    /// <param name="key">A key of a key file. Each backup derives a key of its own from it.</param>
+    /// <param name="head">The first <see cref="HeadBytes"/> of the file.</param>
+    public SegmentCipher(ReadOnlySpan<byte> key, ReadOnlySpan<byte> head)
+    {
+        Span<byte> derived = stackalloc byte[KeyBytes];
+        ReadOnlySpan<byte> salt = head.Slice(PreambleBytes + 1, SaltBytes);
+        HKDF.DeriveKey(HashAlgorithmName.SHA256, key, derived, salt, info: head[..PreambleBytes]);
+        aes = new AesGcm(derived, TagBytes);
+        CryptographicOperations.ZeroMemory(derived);
+        head[(HeadBytes - PrefixBytes)..HeadBytes].CopyTo(nonce);
+    }
+
+    public static ReadOnlySpan<byte> Magic => "LMBE"u8;
+
+    /// <summary>Bytes of the next segment with its tag, if it is full. The first one shares them with the header.</summary>
+    public int NextBytes => number == 0 ? SegmentBytes - SchemeHeaderBytes : SegmentBytes;
+
+    /// <summary>The head of a new file, with a random salt and nonce prefix.</summary>
+    public static byte[] NewHead(string keyId)
+    {
+        byte[] head = new byte[HeadBytes];
+        Magic.CopyTo(head);
+        BinaryPrimitives.WriteUInt16LittleEndian(head.AsSpan(4), Format);
+        Convert.FromHexString(keyId).CopyTo(head, 8);
+        BinaryPrimitives.WriteUInt32LittleEndian(head.AsSpan(16), Crc32C.Continue(0, head.AsSpan(0, 16)));
+        head[PreambleBytes] = SchemeHeaderBytes;
+        RandomNumberGenerator.Fill(head.AsSpan(PreambleBytes + 1));
+        return head;
+    }
+
+    /// <summary>Which key a file names. The checksum tells a damaged id from the id of another key.</summary>
+    /// <exception cref="RaftException">Corruption: the head is damaged. CannotOpen: of a newer version.</exception>
+    public static string KeyIdOf(ReadOnlySpan<byte> head)
+    {
+        if (head.Length < HeadBytes)
+        {
+            throw BackupArchive.Damaged(head.Length, "it ends too early");
+        }
+
+        if (BinaryPrimitives.ReadUInt32LittleEndian(head[16..]) != Crc32C.Continue(0, head[..16]))
+        {
+            throw BackupArchive.Damaged(16, "its checksum does not match");
+        }
+
+        if (BinaryPrimitives.ReadUInt16LittleEndian(head[4..]) is not Format and var format)
+        {
+            throw new RaftException(
+                RaftErrorCode.CannotOpen,
+                $"The backup is encrypted in format {format}; this version of Loom knows {Format}. Use the version of Loom that made it, or a newer one."
+            );
+        }
+
+        return head[PreambleBytes] == SchemeHeaderBytes
+            ? Convert.ToHexStringLower(head.Slice(8, KeyIdBytes))
+            : throw BackupArchive.Damaged(PreambleBytes, "its header has a wrong length");
+    }
+
+    /// <summary>Encrypts the next segment in place. Its last <see cref="TagBytes"/> become the tag.</summary>
+    public void Encrypt(Span<byte> segment, bool isLast)
+    {
+        Span<byte> text = segment[..^TagBytes];
+        aes.Encrypt(Nonce(isLast), text, text, segment[^TagBytes..]);
+
+        // A nonce must never repeat.
+        number = checked(number + 1);
+    }
+
+    /// <summary>Decrypts the next segment. False: it is not that segment, and <paramref name="text"/> holds nothing.</summary>
+    public bool TryDecrypt(ReadOnlySpan<byte> segment, bool isLast, Span<byte> text)
+    {
+        try
+        {
+            aes.Decrypt(Nonce(isLast), segment[..^TagBytes], segment[^TagBytes..], text[..(segment.Length - TagBytes)]);
+        }
+        catch (AuthenticationTagMismatchException)
+        {
+            return false;
+        }
+
+        number = checked(number + 1);
+        return true;
+    }
+
+    public void Dispose() => aes.Dispose();
+
+    private byte[] Nonce(bool isLast)
+    {
+        BinaryPrimitives.WriteUInt32BigEndian(nonce.AsSpan(PrefixBytes), number);
+        nonce[^1] = isLast ? (byte)1 : (byte)0;
+        return nonce;
+    }
+}

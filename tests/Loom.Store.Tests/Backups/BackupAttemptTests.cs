@@ -1,0 +1,148 @@
+using Loom.Shared;
+using Loom.Store.Backups;
+using Loom.TestSupport;
+using Microsoft.Extensions.Logging.Abstractions;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Backups;
+
+/// <summary>Single scheduled backups at given times: what gets a name, and what retention deletes.</summary>
+internal sealed class BackupAttemptTests : BackupFolderTest
+{
+    private const ulong Cluster = 0xC1;
+    private static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    [Test]
+    public async Task Retention_keeps_the_newest_and_the_last_of_each_day()
+    {
+        await using LoomStore store = await OpenAsync(keep: 2, days: 3);
+        foreach (int hour in (int[])[1, 25, 30, 97, 98, 121, 122, 123])
+        {
+            await Attempt(store).RunAsync(Start.AddHours(hour), default);
+        }
+
+        Assert.That(Hours(), Is.EqualTo(new[] { 30, 98, 122, 123 }));
+    }
+
+    [Test]
+    public async Task Retention_deletes_no_file_of_another_member_cluster_or_program()
+    {
+        await using LoomStore store = await OpenAsync(keep: 1);
+        string first = (await Attempt(store).RunAsync(Start.AddHours(1), default)).Path;
+        BackupName mine = new("default", Cluster, Start, 1);
+        string[] copies =
+        [
+            $"{mine with { Member = "default-2" }}",
+            $"{mine with { Member = "other" }}.part",
+            $"{mine with { Cluster = 0xC2 }}",
+            $"{mine}.keep",
+            $"copy-of-{mine}",
+            $"{mine}".Replace("-r1", "-r01", StringComparison.Ordinal),
+        ];
+        Array.ForEach(copies, name => File.Copy(first, Path.Combine(Folder, name)));
+        (string text, string link) = ($"{mine}", $"{mine with { Revision = 0 }}");
+        await File.WriteAllTextAsync(Path.Combine(Folder, text), "it has the name, and is no backup");
+        File.CreateSymbolicLink(Path.Combine(Folder, link), copies[0]);
+        await File.WriteAllTextAsync(Path.Combine(Folder, $"{mine}.part"), "of a killed backup");
+
+        string second = (await Attempt(store).RunAsync(Start.AddHours(2), default)).Path;
+
+        Assert.That(Names(), Is.EquivalentTo(copies.Concat([text, link, Path.GetFileName(second)])));
+    }
+
+    [Test]
+    public async Task After_the_clock_was_set_back_the_newest_state_stays()
+    {
+        await using LoomStore store = await OpenAsync(keep: 2);
+        foreach (int hour in (int[])[9000, 9001, 1, 2])
+        {
+            await store.PutAsync("a"u8.ToArray(), Secret);
+            await Attempt(store).RunAsync(Start.AddHours(hour), default);
+        }
+
+        Assert.That(Hours(), Is.EqualTo(new[] { 1, 2 }));
+    }
+
+    [Test]
+    public async Task A_backup_that_fails_its_test_gets_no_name_and_pushes_none_out()
+    {
+        await using LoomStore store = await OpenAsync(keep: 1);
+        string good = (await Attempt(store).RunAsync(Start, default)).Path;
+        await store.PutAsync("b"u8.ToArray(), Secret);
+
+        LoomException? damaged = await Assert.ThrowsAsync<LoomException>(() =>
+            Attempt(store, part => File.WriteAllBytes(part, File.ReadAllBytes(part)[..^1]))
+                .RunAsync(Start.AddHours(1), default)
+        );
+        IOException? stale = await Assert.ThrowsAsync<IOException>(() =>
+            Attempt(store, part => File.Copy(good, part, overwrite: true)).RunAsync(Start.AddHours(2), default)
+        );
+
+        Assert.That(damaged!.Code, Is.EqualTo(LoomErrorCode.Corruption));
+        Assert.That(stale!.Message, Does.Contain("gave revision 2").And.Contain("wrote revision 3"));
+        Assert.That(Names(), Is.EqualTo(new[] { Path.GetFileName(good) }));
+    }
+
+    [Test]
+    public async Task A_backup_leaves_room_for_a_member_on_the_same_disk([Values] bool fillsMeanwhile)
+    {
+        if (fillsMeanwhile)
+        {
+            TestRun.RequireTime();
+        }
+
+        await using LoomStore store = await OpenAsync(keep: 1);
+        string good = (await Attempt(store).RunAsync(Start, default)).Path;
+        for (int i = 0; i < (fillsMeanwhile ? 10 : 0); i++)
+        {
+            await store.PutAsync("large"u8.ToArray(), new byte[1 << 20]);
+        }
+
+        int looks = 0;
+        BackupAttempt attempt = new(store.Replica, Own(store))
+        {
+            FreeBytes = _ => fillsMeanwhile && looks++ == 0 ? 1L << 40 : 2 * store.Replica.Options.MinFreeDiskBytes,
+        };
+
+        NoSpaceException? full = await Assert.ThrowsAsync<NoSpaceException>(() => attempt.RunAsync(Start.AddHours(1), default));
+
+        Assert.That(full!.Message, Does.Contain("has 128 MiB free"));
+        Assert.That(Names(), Is.EqualTo(new[] { Path.GetFileName(good) }));
+    }
+
+    [Test]
+    public async Task The_next_backup_uses_a_rotated_key()
+    {
+        await using LoomStore store = await OpenAsync(keep: 2);
+        await Attempt(store).RunAsync(Start, default);
+        LoomBackupKeys.Rotate(KeyFile);
+        await Attempt(store).RunAsync(Start.AddHours(1), default);
+
+        Assert.That(LoomBackup.List(Folder).Select(file => file.KeyId), Is.EqualTo(Keys.Ids));
+    }
+
+    [TestCase("east-1")]
+    [TestCase("a/b: ü%")]
+    public void A_name_gives_back_what_it_was_made_of(string member)
+    {
+        BackupName name = new(member, ulong.MaxValue, Start.AddSeconds(86_399), 1L << 62);
+        Assert.That(BackupName.Parse(name.ToString()), Is.EqualTo(name));
+        Assert.That(name.ToString(), Does.Match("^[A-Za-z0-9%.-]+$"));
+    }
+
+    private static OwnBackups Own(LoomStore store) => new(store.Replica.Options, Cluster, NullLogger.Instance);
+
+    private static BackupAttempt Attempt(LoomStore store, Action<string>? beforeTest = null) =>
+        new(store.Replica, Own(store)) { BeforeTest = beforeTest };
+
+    private int[] Hours() => [.. Scheduled().Select(name => (int)(name.Time - Start).TotalHours)];
+
+    private async Task<LoomStore> OpenAsync(int keep, int days = 0)
+    {
+        LoomOptions options = Options();
+        (options.BackupKeep, options.BackupKeepDays) = (keep, days);
+        LoomStore store = ImmediateNode.OpenStore(out _, options);
+        await store.PutAsync("a"u8.ToArray(), Secret);
+        return store;
+    }
+}
