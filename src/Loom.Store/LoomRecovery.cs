@@ -120,13 +120,20 @@ public static class LoomRecovery
         return LoomBackup.Restore(backup, options, revisionBump, cancellationToken: cancellationToken);
     }
 
-    private static async Task SaveAsync(RaftReplay replay, string backup, LoomBackupKeys? keys, CancellationToken cancellationToken)
+    private static async Task SaveAsync(
+        RaftReplay replay,
+        string backup,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    )
     {
         replay.ApplyTo(replay.LastIndex, cancellationToken);
         LoomBackupStream archive = new(replay.Capture(header => WithEpochOf(replay, header)));
         await using (archive.ConfigureAwait(false))
         {
-            _ = await LoomBackup.SaveAsync(archive, backup, keys, cancellationToken: cancellationToken).ConfigureAwait(false);
+            _ = await LoomBackup
+                .SaveAsync(archive, backup, keys, cancellationToken: cancellationToken)
+                .ConfigureAwait(false);
         }
     }
 

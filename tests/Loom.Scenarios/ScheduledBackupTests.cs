@@ -47,7 +47,9 @@ public sealed class ScheduledBackupTests
         {
             revision = await FillAsync(old, megabytes: 2);
             hash = HashOf(old, old.Nodes[0], revision);
-            await UntilAsync(old, () => old.Nodes.All(node => Files($"loom-{node.Name}-*-r{revision}.backup").Length >= 2));
+            await UntilAsync(old, () =>
+                old.Nodes.All(node => Files($"loom-{node.Name}-*-r{revision}.backup").Length >= 2)
+            );
 
             // The last member has no quorum. Its first failure comes after any backup that had begun before.
             old.Nodes[0].Kill();
@@ -59,7 +61,10 @@ public sealed class ScheduledBackupTests
             await AfterAFailureAsync(old, alone);
             Assert.That(Files("*"), Is.EqualTo(before));
             Assert.That(Files($"loom-{alone.Name}-*"), Has.Length.EqualTo(2));
-            Assert.That(await MetricAsync(alone, LastSuccess), Is.EqualTo(TimeOf(LoomBackup.List(Folder).Last(file => file.Member == alone.Name))));
+            Assert.That(
+                await MetricAsync(alone, LastSuccess),
+                Is.EqualTo(TimeOf(LoomBackup.List(Folder).Last(file => file.Member == alone.Name)))
+            );
         }
 
         string backup = LoomBackup.List(Folder).Last(file => file.Member == "south").Path;
@@ -100,7 +105,10 @@ public sealed class ScheduledBackupTests
         }
 
         string part = Files("*.part").Single();
-        Assert.That(Files("*").Select(file => File.ReadAllBytes(file).AsSpan().IndexOf(Secret.Span)), Has.All.EqualTo(-1));
+        Assert.That(
+            Files("*").Select(file => File.ReadAllBytes(file).AsSpan().IndexOf(Secret.Span)),
+            Has.All.EqualTo(-1)
+        );
         Assert.That(Files("*.backup"), Is.Not.Empty);
         Array.ForEach(Files("*.backup"), file => LoomBackup.TestRestore(file, LoomBackupKeys.Load(KeyFile)));
 
@@ -119,7 +127,13 @@ public sealed class ScheduledBackupTests
     public async Task A_full_disk_of_the_backups_harms_neither_the_member_nor_the_older_backups()
     {
         using SmallDisk disk = SmallDisk.Mount(Folder, 48);
-        using LoomCluster cluster = await LoomCluster.StartOneAsync([.. Flags, "--backup-keep", "1", "--min-free-disk-bytes", "0"]);
+        using LoomCluster cluster = await LoomCluster.StartOneAsync([
+            .. Flags,
+            "--backup-keep",
+            "1",
+            "--min-free-disk-bytes",
+            "0",
+        ]);
         LoomProcess node = cluster.Nodes[0];
         await UntilAsync(cluster, () => Files("*.backup").Length > 0);
 

@@ -23,7 +23,15 @@ internal static class BackupCommand
             string path = parsed.GetValue(file)!;
             await using SnapshotSource source = new(session);
             LoomBackupReport report = await LocalFiles
-                .RunAsync(() => LoomBackup.SaveAsync(source, path, key.Load(parsed), parsed.GetValue(force), session.CancellationToken))
+                .RunAsync(() =>
+                    LoomBackup.SaveAsync(
+                        source,
+                        path,
+                        key.Load(parsed),
+                        parsed.GetValue(force),
+                        session.CancellationToken
+                    )
+                )
                 .ConfigureAwait(false);
             BackupText.Write(session.Data, report);
             return ExitCode.Ok;

@@ -129,7 +129,11 @@ internal static class BackupsCommands
 
                 break;
             default:
-                data.Table(["TIME", "MEMBER", "REVISION", "BYTES", "KEY ID", "FILE"], [.. files.Select(Row)], isWide: true);
+                data.Table(
+                    ["TIME", "MEMBER", "REVISION", "BYTES", "KEY ID", "FILE"],
+                    [.. files.Select(Row)],
+                    isWide: true
+                );
                 break;
         }
     }

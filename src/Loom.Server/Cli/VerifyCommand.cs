@@ -35,7 +35,11 @@ internal static class VerifyCommand
             }
 
             return await LocalFiles
-                .RunAsync(() => File.Exists(name) ? VerifyBackup(name, key.Load(parsed), session) : VerifyDirectory(name, session.Data))
+                .RunAsync(() =>
+                    File.Exists(name)
+                        ? VerifyBackup(name, key.Load(parsed), session)
+                        : VerifyDirectory(name, session.Data)
+                )
                 .ConfigureAwait(false);
         });
         return command;

@@ -99,7 +99,9 @@ internal static class BackupFile
             if (keys is not null)
             {
                 throw head.StartsWith(BackupArchive.MagicBytes)
-                    ? Refused("The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out.")
+                    ? Refused(
+                        "The backup is not encrypted, so no key proves who made it. If you trust it, leave the key file out."
+                    )
                     : BackupArchive.Damaged(0, "it does not begin as an encrypted backup of Loom does");
             }
 

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Loom.Shared;
 using Loom.Store.Backups;
-using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -104,8 +103,7 @@ public sealed class LoomBackupKeys
         {
             if (lines[i].Trim() is [not '#', ..] line)
             {
-                byte[] key =
-                    Parse(line)
+                byte[] key = Parse(line)
                     ?? throw Unusable(
                         path,
                         $"has neither a key nor a comment in line {i + 1}",

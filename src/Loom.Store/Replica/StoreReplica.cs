@@ -136,7 +136,11 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
-        await (Backups?.DisposeAsync() ?? default).ConfigureAwait(false);
+        if (Backups is not null)
+        {
+            await Backups.DisposeAsync().ConfigureAwait(false);
+        }
+
         await trimming.DisposeAsync().ConfigureAwait(false);
         await watches.DisposeAsync().ConfigureAwait(false);
         await duties.DisposeAsync().ConfigureAwait(false);

@@ -94,7 +94,11 @@ internal static class StoreOptionTable
         };
 
     public static TextOption BackupSchedule { get; } =
-        new(nameof(BackupSchedule), "", "when this member writes a backup: an interval such as 6h, or a cron expression in UTC");
+        new(
+            nameof(BackupSchedule),
+            "",
+            "when this member writes a backup: an interval such as 6h, or a cron expression in UTC"
+        );
 
     public static TextOption BackupDirectory { get; } =
         new(nameof(BackupDirectory), "", "folder of the scheduled backups; members may share it");
@@ -110,7 +114,12 @@ internal static class StoreOptionTable
         };
 
     public static RangeOption<int> BackupKeepDays { get; } =
-        new(nameof(BackupKeepDays), 0, OptionText.Count, "this member also keeps the newest backup of each of so many days")
+        new(
+            nameof(BackupKeepDays),
+            0,
+            OptionText.Count,
+            "this member also keeps the newest backup of each of so many days"
+        )
         {
             Least = 0,
             Most = 10_000,

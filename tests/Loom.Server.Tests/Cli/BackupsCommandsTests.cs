@@ -40,14 +40,28 @@ internal sealed class BackupsCommandsTests
         await using TestNode node = await TestNode.StartAsync();
         await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
 
-        CommandRun saved = await CommandRun.OfAsync("backup", Backup, "--backup-key-file", Key, "--endpoints", node.Endpoint);
+        CommandRun saved = await CommandRun.OfAsync(
+            "backup",
+            Backup,
+            "--backup-key-file",
+            Key,
+            "--endpoints",
+            node.Endpoint
+        );
 
         Assert.That(saved.Output, Does.Contain($"key id\t{id}\n"), saved.Error);
         Assert.That(await CommandRun.OfAsync("verify", Backup, "--backup-key-file", Key), Is.EqualTo(saved));
-        Assert.That(await CommandRun.OfAsync("backups", "test", root, "--backup-key-file", Key, "-q"), Is.EqualTo(saved));
-        using JsonDocument list = JsonDocument.Parse((await CommandRun.OfAsync("backups", "list", root, "-o", "json")).Output);
         Assert.That(
-            list.RootElement.GetProperty("backups").EnumerateArray().Select(file => file.GetProperty("key_id").GetString()),
+            await CommandRun.OfAsync("backups", "test", root, "--backup-key-file", Key, "-q"),
+            Is.EqualTo(saved)
+        );
+        using JsonDocument list = JsonDocument.Parse(
+            (await CommandRun.OfAsync("backups", "list", root, "-o", "json")).Output
+        );
+        Assert.That(
+            list.RootElement.GetProperty("backups")
+                .EnumerateArray()
+                .Select(file => file.GetProperty("key_id").GetString()),
             Is.EqualTo(new[] { id })
         );
 
@@ -60,7 +74,10 @@ internal sealed class BackupsCommandsTests
     public async Task The_test_of_a_folder_fails_if_it_is_empty_or_its_newest_backup_is_damaged()
     {
         CommandRun empty = await CommandRun.OfAsync("backups", "test", root);
-        Assert.That((empty.Code, empty.Error.Contains("holds no backup", StringComparison.Ordinal)), Is.EqualTo((1, true)));
+        Assert.That(
+            (empty.Code, empty.Error.Contains("holds no backup", StringComparison.Ordinal)),
+            Is.EqualTo((1, true))
+        );
 
         string file = Path.Combine(root, "loom-east-00000000000000c1-20300101T023000Z-r42.backup");
         await File.WriteAllBytesAsync(file, new byte[100]);

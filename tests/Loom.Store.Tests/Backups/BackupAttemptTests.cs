@@ -104,7 +104,9 @@ internal sealed class BackupAttemptTests : BackupFolderTest
             FreeBytes = _ => fillsMeanwhile && looks++ == 0 ? 1L << 40 : 2 * store.Replica.Options.MinFreeDiskBytes,
         };
 
-        NoSpaceException? full = await Assert.ThrowsAsync<NoSpaceException>(() => attempt.RunAsync(Start.AddHours(1), default));
+        NoSpaceException? full = await Assert.ThrowsAsync<NoSpaceException>(() =>
+            attempt.RunAsync(Start.AddHours(1), default)
+        );
 
         Assert.That(full!.Message, Does.Contain("has 128 MiB free"));
         Assert.That(Names(), Is.EqualTo(new[] { Path.GetFileName(good) }));

@@ -32,7 +32,10 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
         await LoomBackup.SaveAsync(new MemoryStream(await ArchiveAsync()), FileName, Keys);
         LoomBackupKeys other = LoomBackupKeys.Create(KeyFile + "2");
 
-        Assert.That(Refusal(() => LoomBackup.Verify(FileName)), Does.Contain($"encrypted with the key {Keys.Ids[0]}. Name"));
+        Assert.That(
+            Refusal(() => LoomBackup.Verify(FileName)),
+            Does.Contain($"encrypted with the key {Keys.Ids[0]}. Name")
+        );
         Assert.That(
             Refusal(() => LoomBackup.Verify(FileName, other)),
             Does.Contain($"key {Keys.Ids[0]}, and {KeyFile}2 has only these keys: {other.Ids[0]}.")
@@ -54,7 +57,10 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
         byte[] archive = await ArchiveAsync();
         LoomBackupKeys before = Keys;
         await LoomBackup.SaveAsync(new MemoryStream(archive), FileName, before);
-        await File.WriteAllTextAsync(KeyFile, (await File.ReadAllTextAsync(KeyFile)).TrimEnd().ReplaceLineEndings("\r\n"));
+        await File.WriteAllTextAsync(
+            KeyFile,
+            (await File.ReadAllTextAsync(KeyFile)).TrimEnd().ReplaceLineEndings("\r\n")
+        );
 
         LoomBackupKeys after = LoomBackupKeys.Rotate(KeyFile);
         LoomBackupReport newer = await LoomBackup.SaveAsync(new MemoryStream(archive), FileName + "2", after);

@@ -87,7 +87,10 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         RecordedLog log = new(LogLevel.Information);
         options.LoggerFactory = log;
         await using LoomStore empty = await LoomStore.OpenAsync(options);
-        await UntilAsync(() => log.Lines.Any(line => line.Contains("test restore", StringComparison.Ordinal)), "a backup");
+        await UntilAsync(
+            () => log.Lines.Any(line => line.Contains("test restore", StringComparison.Ordinal)),
+            "a backup"
+        );
 
         Assert.That(Scheduled(), Has.Length.EqualTo(2).And.Contain(precious));
     }
@@ -137,8 +140,13 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
     [Test]
     public async Task Without_a_schedule_there_are_no_metrics()
     {
-        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = Options().DataDirectory });
-        Assert.That((Metric("loom.store.revision"), Metric(LastSuccess), Metric(Failures)), Is.EqualTo(((long?)1, (long?)null, (long?)null)));
+        await using LoomStore store = await LoomStore.OpenAsync(
+            new LoomOptions { DataDirectory = Options().DataDirectory }
+        );
+        Assert.That(
+            (Metric("loom.store.revision"), Metric(LastSuccess), Metric(Failures)),
+            Is.EqualTo(((long?)1, (long?)null, (long?)null))
+        );
     }
 
     /// <summary>Opens a store until the folder has so many backups. Returns the newest.</summary>
@@ -163,7 +171,10 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         using MeterListener listener = new();
         listener.InstrumentPublished = (instrument, _) =>
         {
-            if (instrument.Name == name && instrument.Meter.Tags!.Any(tag => Equals(tag.Value, Options().DataDirectory)))
+            if (
+                instrument.Name == name
+                && instrument.Meter.Tags!.Any(tag => Equals(tag.Value, Options().DataDirectory))
+            )
             {
                 listener.EnableMeasurementEvents(instrument);
             }

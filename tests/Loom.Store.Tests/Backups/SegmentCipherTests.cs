@@ -45,8 +45,9 @@ internal sealed class SegmentCipherTests
     }
 
     [Test]
-    public void A_file_that_was_cut_is_refused([Values(10, Head, Head + 5, Head + 99, Second, Third, Third + 1)] int at) =>
-        Assert.That(DamageOf(Encrypt(Text)[..at]), Does.Contain("ends too early"));
+    public void A_file_that_was_cut_is_refused(
+        [Values(10, Head, Head + 5, Head + 99, Second, Third, Third + 1)] int at
+    ) => Assert.That(DamageOf(Encrypt(Text)[..at]), Does.Contain("ends too early"));
 
     [Test]
     public void Segments_that_were_swapped_repeated_left_out_or_taken_from_another_file_are_refused()
