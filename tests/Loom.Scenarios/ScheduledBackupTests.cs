@@ -6,6 +6,7 @@ using Loom.Server.Etcd.Protos;
 using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
+using LoomCluster = Loom.Scenarios.Processes.LoomCluster;
 
 namespace Loom.Scenarios;
 

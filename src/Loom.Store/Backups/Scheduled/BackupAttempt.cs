@@ -27,12 +27,14 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
     public async Task<LoomBackupReport> RunAsync(DateTimeOffset now, CancellationToken cancellationToken)
     {
         LoomBackupKeys? keys = BackupSettings.Keys(options);
+        cancellationToken.ThrowIfCancellationRequested();
         CreateFolder();
         own.RemoveParts();
 
         using RaftSnapshot snapshot = await replica.CaptureAsync(cancellationToken).ConfigureAwait(false);
         BackupName name = own.NameOf(now, StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
         RequireRoom(snapshot.State.EstimatedBytes);
+        cancellationToken.ThrowIfCancellationRequested();
         LoomBackupReport report = await BackupFile
             .WriteAsync(
                 own.PathOf(name),
