@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Apply;
+using Loom.Store.Backups;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Snapshots;
@@ -19,7 +20,8 @@ public static partial class LoomBackup
     /// the same options, and form the cluster. Its epoch is one higher than the backup's; sessions and alarms of the
     /// old cluster are dropped, and leases go on with the time that they had left.
     /// </summary>
-    /// <param name="path">The backup; it is verified whole first.</param>
+    /// <param name="path">The backup; it is verified whole first. If it is encrypted, then
+    /// <see cref="LoomOptions.BackupKeyFile"/> must name its key file. With a key file it must be encrypted.</param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
     /// anything.</param>
     /// <param name="revisionBump">
@@ -30,7 +32,7 @@ public static partial class LoomBackup
     /// <param name="dryRun">Only verifies, and says what it would do.</param>
     /// <param name="cancellationToken">Ends it; what was made is removed.</param>
     /// <exception cref="LoomException">TargetExists: the directory holds something. CannotOpen: the options contradict
-    /// themselves, or a newer version made the backup. Corruption: it is damaged.</exception>
+    /// themselves, the key file does not fit, or a newer version made the backup. Corruption: it is damaged.</exception>
     /// <exception cref="IOException">The backup cannot be read, or the directory cannot be written. What was made is
     /// removed; what of it cannot be is refused at an open.</exception>
     public static LoomRestoreReport Restore(
@@ -72,12 +74,14 @@ public static partial class LoomBackup
 
             double work = Math.Max(1, new FileInfo(path).Length) * (dryRun ? 1.0 : 2.0);
             void Report(long bytes) => progress?.Report(Math.Min(1, bytes / work));
-            InspectedBackup backup = Inspect(path, Report, cancellationToken);
+            LoomBackupKeys? keys = BackupSettings.Keys(copy);
+            InspectedBackup backup = BackupFile.Inspect(path, keys, Report, cancellationToken);
             StateHeader header = Raise(backup, revisionBump);
             if (!dryRun)
             {
                 Make(
                     path,
+                    keys,
                     copy,
                     backup,
                     header,
@@ -102,19 +106,6 @@ public static partial class LoomBackup
         catch (RaftException fault)
         {
             throw Faults.Translate(fault, isWrite: false, cancellationToken);
-        }
-    }
-
-    private static InspectedBackup Inspect(string path, Action<long> read, CancellationToken cancellationToken)
-    {
-        using FileStream file = OpenToRead(path);
-        try
-        {
-            return BackupInspection.Run(path, file, read, cancellationToken);
-        }
-        catch (RaftException fault)
-        {
-            throw Faults.OfBackup(path, fault);
         }
     }
 
@@ -145,6 +136,7 @@ public static partial class LoomBackup
 
     private static void Make(
         string path,
+        LoomBackupKeys? keys,
         LoomOptions options,
         InspectedBackup backup,
         StateHeader header,
@@ -165,7 +157,7 @@ public static partial class LoomBackup
             // it is there, which the cluster makes when it forms (S3).
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
             using IStateInstallation installation = machine.BeginInstall(restoration.At, header.Encode());
-            Fill(installation, path, backup, isRaised: bump != 0, read, cancellationToken);
+            Fill(installation, path, keys, backup, isRaised: bump != 0, read, cancellationToken);
             installation.Complete();
         }
 
@@ -175,13 +167,14 @@ public static partial class LoomBackup
     private static void Fill(
         IStateInstallation installation,
         string path,
+        LoomBackupKeys? keys,
         InspectedBackup backup,
         bool isRaised,
         Action<long> read,
         CancellationToken cancellationToken
     )
     {
-        using FileStream file = OpenToRead(path);
+        using Stream file = BackupFile.OpenArchive(path, keys, out _);
         using BackupReader reader = new(file);
         NewestOnly newest = new(installation);
         StateIntake intake = new(reader.Header, newest);

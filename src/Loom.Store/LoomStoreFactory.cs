@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Shared;
 using Loom.Store.Apply;
 using Loom.Store.Audit;
+using Loom.Store.Backups;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
 using Loom.Store.Events;
@@ -34,7 +35,7 @@ internal static class LoomStoreFactory
         }
 
         LoomOptions copy = options.Copy();
-        List<string> faults = copy.Faults();
+        List<string> faults = [.. copy.Faults(), .. BackupSettings.Faults(copy)];
         if (faults.Count > 0)
         {
             throw new LoomException(
@@ -66,7 +67,7 @@ internal static class LoomStoreFactory
             }
 
             WarnAtStart(copy, node);
-            return new StoreReplica(
+            StoreReplica replica = new(
                 node,
                 machine,
                 copy,
@@ -76,6 +77,8 @@ internal static class LoomStoreFactory
             {
                 Events = events,
             };
+            replica.Backups = ScheduledBackups.Start(replica);
+            return replica;
         }
         catch (Exception exception)
         {

@@ -105,6 +105,7 @@ internal static class LoomCommandLine
                     EventsCommand.Create(common),
                     AuditCommand.Create(common, context),
                     BackupCommand.Create(common),
+                    BackupsCommands.Create(common),
                     RestoreCommand.Create(common),
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),

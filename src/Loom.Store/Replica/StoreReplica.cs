@@ -74,6 +74,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The clock by which callers renew their leases.</summary>
     public TimeProvider Time { get; private set; }
 
+    /// <summary>The scheduled backups, whose type lies on a higher floor. They end first when the replica closes.</summary>
+    public IAsyncDisposable? Backups { get; set; }
+
     public LocalReads Reads { get; }
 
     public HashQueue Hashes { get; }
@@ -135,6 +138,11 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         if (Interlocked.Exchange(ref disposed, 1) != 0 || isLent)
         {
             return;
+        }
+
+        if (Backups is not null)
+        {
+            await Backups.DisposeAsync().ConfigureAwait(false);
         }
 
         if (Events is not null)

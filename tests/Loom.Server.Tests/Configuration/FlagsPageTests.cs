@@ -18,6 +18,11 @@ internal sealed class FlagsPageTests
         "placement-goal",
         "min-free-disk-bytes",
         "audit-retention-bytes",
+        "backup-schedule",
+        "backup-dir",
+        "backup-key-file",
+        "backup-keep",
+        "backup-keep-days",
         "autopilot-patience",
         "preferred-datacenters",
     ];
