@@ -219,6 +219,12 @@ public sealed class RaftNode : IRaftNode
         );
     }
 
+    /// <summary>
+    /// When the entry with this index and term passed this member. The member remembers its last 8,192 batches, in
+    /// memory. The call takes no lock and does not hold writes up.
+    /// </summary>
+    public EntryTimes TimesOf(long index, long term) => host.History?.Of(index, term) ?? new EntryTimes();
+
     /// <summary>Completes once this replica knows a leader: the cluster is formed and has a quorum.</summary>
     /// <exception cref="RaftException">Failed or Stopped.</exception>
     /// <exception cref="OperationCanceledException">The token fired first.</exception>
@@ -262,7 +268,8 @@ public sealed class RaftNode : IRaftNode
             return ValueTask.FromException<ProposalResult>(CallErrors.CancelledBefore());
         }
         Call<ProposalResult> call = host.Calls.Proposals.Rent();
-        ProposalRequest request = new(payload, Deadline(), priority, call);
+        long now = host.Now;
+        ProposalRequest request = new(payload, now + options.RequestTimeout.Ticks * 100, priority, call) { Began = now };
         ValueTask<ProposalResult> task = call.Task;
         if (cancellationToken.CanBeCanceled)
         {

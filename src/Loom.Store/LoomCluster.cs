@@ -16,7 +16,7 @@ namespace Loom.Store;
 /// Errors: <see cref="MembershipException"/> where the cluster refuses the change, with the reason; nothing is changed
 /// then. <see cref="LoomException"/> as for a write.
 /// </remarks>
-public sealed class LoomCluster
+public sealed partial class LoomCluster
 {
     private readonly CallerAccess access;
 

@@ -8,6 +8,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Records;
 using Loom.Store.Replica;
+using Loom.Store.Tracing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -64,7 +65,10 @@ internal static class LoomStoreFactory
                 copy,
                 () => Posix.FreeBytes(copy.DataDirectory),
                 metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
-            );
+            )
+            {
+                Observer = new WriteObserver(node, copy.Name, Log(copy)),
+            };
         }
         catch (Exception exception)
         {

@@ -4,6 +4,8 @@ namespace Loom.Server.Errors;
 internal static class NodeEvents
 {
     public static readonly EventId LoginRefused = new(5001, nameof(LoginRefused));
+    public static readonly EventId TracesDropped = new(5201, nameof(TracesDropped));
+    public static readonly EventId TracesSent = new(5202, nameof(TracesSent));
     public static readonly EventId TooManyConnections = new(5002, nameof(TooManyConnections));
     public static readonly EventId ClientRefused = new(5003, nameof(ClientRefused));
     public static readonly EventId EndpointOpen = new(5004, nameof(EndpointOpen));

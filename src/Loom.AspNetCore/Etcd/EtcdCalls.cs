@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -23,6 +24,7 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
     {
         CallMetrics.Counted call = metrics.Begin(context.Method, CallMetrics.Unary);
         metrics.Received((IMessage)request);
+        using Activity? span = CallSpans.Start(context);
         try
         {
             headers.RequireLeaderIfAsked(context);
@@ -30,20 +32,22 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
             TResponse response = await continuation(request, context).ConfigureAwait(false);
             metrics.Sent((IMessage)response);
             call.End(context.Status.StatusCode);
+            CallSpans.End(span, context.Status.StatusCode);
             return response;
         }
         catch (LoomException exception)
         {
-            throw Refuse(context, call, exception);
+            throw Refuse(context, call, exception, span);
         }
         catch (ObjectDisposedException closed) when (closed.ObjectName == nameof(LoomStore))
         {
             // A few calls read through the node's own store, and not through a caller's view.
-            throw Refuse(context, call, new LoomException(LoomErrorCode.Stopped, "LOOM1010: The store is closed."));
+            throw Refuse(context, call, new LoomException(LoomErrorCode.Stopped, "LOOM1010: The store is closed."), span);
         }
         catch (Exception exception)
         {
             call.End(exception);
+            CallSpans.End(span, (exception as RpcException)?.StatusCode ?? StatusCode.Unknown);
             throw;
         }
     }
@@ -82,10 +86,11 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         }
     }
 
-    private static RpcException Refuse(ServerCallContext context, CallMetrics.Counted call, LoomException exception)
+    private static RpcException Refuse(ServerCallContext context, CallMetrics.Counted call, LoomException exception, Activity? span = null)
     {
         RpcException told = CallError.From(context.Method, exception);
         call.End(told);
+        CallSpans.End(span, told.StatusCode);
         return told;
     }
 }

@@ -47,6 +47,7 @@ internal static class ApiServices
         services.AddSingleton<LeaseService>();
         services.AddSingleton<LockService>();
         services.AddSingleton<ElectionService>();
+        services.AddSingleton<WritesService>();
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
         services.AddSingleton<AuthService>();
@@ -70,6 +71,7 @@ internal static class ApiServices
         routes.MapGrpcService<LeaseService>();
         routes.MapGrpcService<LockService>();
         routes.MapGrpcService<ElectionService>();
+        routes.MapGrpcService<WritesService>();
         routes.MapGrpcService<MaintenanceService>();
         routes.MapGrpcService<ClusterService>();
         routes.MapGrpcService<AuthService>();

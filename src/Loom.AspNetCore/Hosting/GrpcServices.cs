@@ -18,6 +18,7 @@ internal static class GrpcServices
         Wire.Lease.Descriptor,
         Wire.Locks.Lock.Descriptor,
         Wire.Election.Descriptor,
+        Protos.Writes.Descriptor,
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
         Wire.Auth.Descriptor,

@@ -6,11 +6,14 @@ namespace Loom.Raft.Host;
 /// <summary>Brings what the replica has answered to the callers that wait for it.</summary>
 internal static class CallAnswers
 {
-    public static void GiveAll(ReplicaEffects effects)
+    /// <param name="effects">Of one step.</param>
+    /// <param name="history">Null: the answers to writes carry no times.</param>
+    /// <param name="now">The time of that step.</param>
+    public static void GiveAll(ReplicaEffects effects, EntryHistory? history = null, long now = 0)
     {
         foreach (ProposalCompletion completion in effects.Proposals)
         {
-            Complete(completion);
+            Complete(completion, history, now);
         }
         foreach (ReadCompletion completion in effects.Reads)
         {
@@ -26,22 +29,30 @@ internal static class CallAnswers
         }
     }
 
-    private static void Complete(ProposalCompletion completion)
+    private static void Complete(in ProposalCompletion completion, EntryHistory? history, long now)
     {
-        Call<ProposalResult> call = (Call<ProposalResult>)completion.Request.Caller!;
+        ProposalRequest request = completion.Request;
+        Call<ProposalResult> call = (Call<ProposalResult>)request.Caller!;
         if (completion.Succeeded)
         {
-            call.Succeed(completion.Result);
+            ProposalResult result = completion.Result;
+            if (history is not null)
+            {
+                // The index of a deduplicated write is not that of the entry which applied it.
+                long term = result.Deduplicated ? 0 : history.TermOfApplied(result.Index);
+                result = result with { Times = new ProposalTimes(term, request.Began, request.FirstSent, now) };
+            }
+            call.Succeed(result);
         }
         else
         {
-            call.Fail(
-                CallErrors.Of(
-                    completion.Error,
-                    completion.Known,
-                    completion.Id.Session == 0 ? null : $"id {completion.Id.Session}/{completion.Id.Sequence}"
-                )
+            RaftException error = CallErrors.Of(
+                completion.Error,
+                completion.Known,
+                completion.Id.Session == 0 ? null : $"id {completion.Id.Session}/{completion.Id.Sequence}"
             );
+            error.Waited = history is null ? TimeSpan.Zero : TimeSpan.FromTicks((now - request.Began) / 100);
+            call.Fail(error);
         }
     }
 

@@ -71,6 +71,9 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
 
     public bool IsFormed => running is not null;
 
+    /// <summary>Null until the cluster has formed.</summary>
+    public EntryHistory? History => running?.History;
+
     /// <inheritdoc cref="MemberStart.FormedAt"/>
     public long FormedAt => start.FormedAt;
 

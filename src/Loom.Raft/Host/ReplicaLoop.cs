@@ -135,7 +135,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         }
         // Before anyone is answered: a caller that reads the status finds its own write in it.
         Publish(effects, at);
-        CallAnswers.GiveAll(effects);
+        running.History.Look(at);
+        CallAnswers.GiveAll(effects, running.History, at);
         duties.Run(at);
     }
 

@@ -106,9 +106,11 @@ internal sealed class ReplicaOpening(
             context.Log,
             context.NewThread
         );
+        RaftCore core = NewCore(from, opened);
         return new RunningReplica
         {
-            Replica = NewReplica(NewCore(from, opened), from.Log, opened),
+            Replica = NewReplica(core, from.Log, opened),
+            History = new EntryHistory(identity.Id, core, from.Log),
             Log = from.Log,
             Machine = machine,
             Writer = new LogWriterThread(from.Log, context.Turn, context.Metrics, context.NewThread),

@@ -12,6 +12,8 @@ internal sealed record RunningReplica
 {
     public required ReplicaCore Replica { get; init; }
 
+    public required EntryHistory History { get; init; }
+
     public required DurableLog Log { get; init; }
 
     public required IReplicatedStateMachine Machine { get; init; }

@@ -5,4 +5,8 @@ namespace Loom.Raft;
 /// <param name="Outcome">The replicated outcome.</param>
 /// <param name="Result">The machine's full answer, or null when <paramref name="Deduplicated"/>.</param>
 /// <param name="Deduplicated">A retry met its own first application: reads of the transaction are gone (P2).</param>
-public readonly record struct ProposalResult(long Index, Outcome Outcome, object? Result, bool Deduplicated);
+public readonly record struct ProposalResult(long Index, Outcome Outcome, object? Result, bool Deduplicated)
+{
+    /// <summary>When it passed this member. All zero where nothing is measured, as in the stores for tests.</summary>
+    public ProposalTimes Times { get; init; }
+}

@@ -21,4 +21,7 @@ public class RaftException : Exception
 
     /// <summary>For a write: what is known of it.</summary>
     public WriteOutcome Outcome { get; }
+
+    /// <summary>For a write: how long it had waited in this member. Zero: not at all, or it was not measured.</summary>
+    public TimeSpan Waited { get; internal set; }
 }

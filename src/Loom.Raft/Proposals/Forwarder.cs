@@ -112,6 +112,11 @@ internal sealed class Forwarder
             unreceipted.Add(tag, pending);
             pending.SentAt = now;
             pending.SentTo = leader;
+            if (pending.Request is { FirstSent: 0 } request)
+            {
+                request.FirstSent = now;
+            }
+
             Set(pending, PendingState.Forwarded);
             items.Add(new ProposalItem(tag, pending.Kind, pending.Body));
         }

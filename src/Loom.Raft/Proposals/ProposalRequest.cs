@@ -35,6 +35,12 @@ internal sealed class ProposalRequest(
 
     public object? Caller { get; } = caller;
 
+    /// <summary>When the caller asked, in ns. Only for reports.</summary>
+    public long Began { get; init; }
+
+    /// <summary>When it first left for a leader elsewhere, in ns; 0: never. Only for reports.</summary>
+    public long FirstSent { get; set; }
+
     /// <summary>The proposer's record of it, so that abandoning needs no search.</summary>
     internal Pending? Pending { get; set; }
 }

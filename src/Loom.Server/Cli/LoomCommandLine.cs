@@ -88,6 +88,7 @@ internal static class LoomCommandLine
                     StatusCommand.Create(common),
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),
+                    WhyCommand.Create(common),
                     AutopilotCommand.Create(common),
                     BackupCommand.Create(common),
                     RestoreCommand.Create(common),

@@ -14,6 +14,17 @@ internal static class NodeOptionTable
             Least = 1,
         };
 
+    public static RangeOption<int> TracingSamplingRate { get; } =
+        new(
+            nameof(TracingSamplingRate),
+            0,
+            OptionText.Count,
+            "calls in a million that are traced, beside those that a client traces"
+        )
+        {
+            Most = 1_000_000,
+        };
+
     public static RangeOption<TimeSpan> KeepAliveInterval { get; } =
         new(
             nameof(KeepAliveInterval),

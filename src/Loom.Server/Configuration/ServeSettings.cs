@@ -26,6 +26,9 @@ internal sealed record ServeSettings
     /// <summary>/metrics has the times of calls too.</summary>
     public bool ExtensiveMetrics { get; init; }
 
+    /// <summary>Null: no traces are sent.</summary>
+    public TracingSettings? Tracing { get; init; }
+
     /// <summary>The JSON gateway.</summary>
     public bool EnableGateway { get; init; } = true;
 
@@ -114,6 +117,7 @@ internal sealed record ServeSettings
             ListenMetricsUrls = listenMetrics,
             Limits = limits,
             ExtensiveMetrics = sources.OneOf("metrics", "basic", "extensive") == "extensive",
+            Tracing = TracingSettings.Read(sources),
             EnableGateway = sources.IsOn("enable-grpc-gateway"),
             Cors = Words(sources.Text("cors"), none: []),
             HostWhitelist = Words(sources.Text("host-whitelist"), none: ["*"]),

@@ -16,8 +16,9 @@ internal sealed class SettingSources
 {
     private readonly Dictionary<string, SettingValue> values = new(StringComparer.Ordinal);
     private readonly List<string> warnings = [];
+    private readonly IDictionary environment;
 
-    private SettingSources() { }
+    private SettingSources(IDictionary environment) => this.environment = environment;
 
     /// <summary>One line each, for stderr.</summary>
     public IReadOnlyList<string> Warnings => warnings;
@@ -32,15 +33,15 @@ internal sealed class SettingSources
         Func<string, string> readFile
     )
     {
-        SettingSources sources = new();
+        SettingSources sources = new(environment);
         sources.ReadFlags(arguments);
         if (sources.HelpAsked || sources.VersionAsked)
         {
             return sources;
         }
 
-        sources.ReadVariables(environment, "LOOM_");
-        sources.ReadVariables(environment, "ETCD_");
+        sources.ReadVariables("LOOM_");
+        sources.ReadVariables("ETCD_");
         if (sources.Find("config-file") is { Text.Length: > 0 } file)
         {
             sources.ReadFile(file.Text, readFile);
@@ -60,6 +61,9 @@ internal sealed class SettingSources
         Find(name) is { Text.Length: > 0 } given ? given.Text : SettingTable.Find(name)!.Default;
 
     public bool IsGiven(string name) => Find(name) is { Text.Length: > 0 };
+
+    /// <summary>One of the OTEL_ variables, which have no flag of the same name. Null: it is not set, or empty.</summary>
+    public string? OpenTelemetry(string variable) => environment[variable] is string { Length: > 0 } text ? text : null;
 
     /// <summary>Of a switch.</summary>
     public bool IsOn(string name) => ParseBoolean(Text(name)) == true;
@@ -135,7 +139,7 @@ internal sealed class SettingSources
         }
     }
 
-    private void ReadVariables(IDictionary environment, string prefix)
+    private void ReadVariables(string prefix)
     {
         List<string> kubernetes = [];
 

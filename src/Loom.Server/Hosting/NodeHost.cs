@@ -135,6 +135,7 @@ internal sealed class NodeHost
     {
         RefuseToFormWhatExists();
         using ClaimedPorts claimed = NodeServer.RequireFreePorts(settings);
+        using NodeTracing? tracing = NodeTracing.Start(settings, loggers, Say);
         TlsPort? tls = NodeCertificates.OpenClients(settings, loggers, Say);
         NodeCertificates.CheckPeers(settings, loggers, Say);
         (ILoomStore store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token).ConfigureAwait(false);

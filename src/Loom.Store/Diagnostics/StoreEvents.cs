@@ -5,6 +5,7 @@ namespace Loom.Store.Diagnostics;
 /// <summary>The log events of the store (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
 internal static class StoreEvents
 {
+    public static readonly EventId WriteReportFailed = new(3301, nameof(WriteReportFailed));
     public static readonly EventId TrimmingFailed = new(3001, nameof(TrimmingFailed));
     public static readonly EventId LeaseExpiryRetried = new(3002, nameof(LeaseExpiryRetried));
     public static readonly EventId HistoryDroppedForQuota = new(3003, nameof(HistoryDroppedForQuota));

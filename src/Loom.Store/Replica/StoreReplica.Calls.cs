@@ -209,6 +209,7 @@ internal sealed partial class StoreReplica
         catch (RaftException exception)
         {
             metrics?.Failed(exception.Outcome);
+            Observer?.Failed(command, payload.Length, exception, activity);
             _ = activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
             throw Faults.Translate(exception, isWrite: true, cancellationToken);
         }
@@ -218,6 +219,7 @@ internal sealed partial class StoreReplica
             metrics!.Written(time.GetElapsedTime(began));
         }
 
+        Observer?.Written(command, payload.Length, answer, activity);
         return answer.Outcome.Code == 0 ? answer : throw Refusals.ToException((LoomErrorCode)answer.Outcome.Code);
     }
 

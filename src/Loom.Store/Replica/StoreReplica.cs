@@ -5,6 +5,7 @@ using Loom.Store.Duties;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.State;
+using Loom.Store.Tracing;
 using Loom.Store.Watch;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -63,6 +64,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         );
         metrics?.Observe(() => Status);
     }
+
+    /// <summary>Told of writes, and closed with the replica; null: there are no reports.</summary>
+    public WriteObserver? Observer { get; init; }
 
     /// <summary>The state.</summary>
     public LoomStateMachine Machine { get; }
@@ -133,6 +137,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
+        Observer?.Dispose();
         await trimming.DisposeAsync().ConfigureAwait(false);
         await watches.DisposeAsync().ConfigureAwait(false);
         await duties.DisposeAsync().ConfigureAwait(false);

@@ -16,10 +16,10 @@ internal static class GatewayContext
     private static readonly AnswerCopies Copies = new(4);
 
     /// <summary>
-    /// Who calls, and until when. Everything else that HTTP clients send (hosts, agents, cookies) is none of gRPC's
+    /// Who calls, until when, and in which trace. Everything else that HTTP clients send (hosts, agents, cookies) is none of gRPC's
     /// metadata.
     /// </summary>
-    private static readonly string[] Passed = ["authorization", "token", "grpc-timeout"];
+    private static readonly string[] Passed = ["authorization", "token", "grpc-timeout", "traceparent", "tracestate"];
 
     public static HttpContext Create(
         HttpContext outer,

@@ -1,0 +1,81 @@
+using Loom.Raft;
+
+namespace Loom.Store.Tracing;
+
+/// <summary>
+/// The five slowest writes of each minute of the last hour, so 305 at most. One stall delays thousands of writes. Places
+/// by the minute keep it from pushing out the other incidents of that hour.
+/// </summary>
+internal sealed class SlowList
+{
+    public const int PerMinute = 5;
+
+    private const long Minute = 60_000_000_000;
+    private const int Minutes = 61;
+
+    private readonly Lock gate = new();
+    private readonly Queue<List<ObservedWrite>> minutes = new();
+    private List<ObservedWrite> newest = [];
+    private long minuteEnds = long.MinValue;
+    private long fastestKept;
+
+    /// <summary>Takes no lock. False: <see cref="TryTake"/> would refuse the write.</summary>
+    public bool MayTake(in ProposalTimes times) =>
+        times.Ended - times.Began > Volatile.Read(ref fastestKept) || times.Ended >= Volatile.Read(ref minuteEnds);
+
+    public bool TryTake(ObservedWrite write)
+    {
+        lock (gate)
+        {
+            if (!MayTake(write.Times))
+            {
+                return false;
+            }
+
+            if (write.Times.Ended >= minuteEnds)
+            {
+                BeginMinute(write.Times.Ended);
+            }
+
+            newest.Add(write);
+            newest.Sort(static (one, other) => Took(other).CompareTo(Took(one)));
+            if (newest.Count > PerMinute)
+            {
+                newest.RemoveAt(PerMinute);
+            }
+
+            Volatile.Write(ref fastestKept, newest.Count == PerMinute ? Took(newest[^1]) : 0);
+            return true;
+        }
+    }
+
+    /// <summary>The slowest of the writes that ended at <paramref name="since"/> (ns) or later.</summary>
+    public ObservedWrite[] Slowest(int count, long since)
+    {
+        lock (gate)
+        {
+            return
+            [
+                .. minutes
+                    .SelectMany(minute => minute)
+                    .Where(write => write.Times.Ended >= since)
+                    .OrderByDescending(Took)
+                    .Take(count),
+            ];
+        }
+    }
+
+    private static long Took(ObservedWrite write) => write.Times.Ended - write.Times.Began;
+
+    private void BeginMinute(long now)
+    {
+        if (minutes.Count == Minutes)
+        {
+            _ = minutes.Dequeue();
+        }
+
+        minutes.Enqueue(newest = []);
+        Volatile.Write(ref fastestKept, 0);
+        Volatile.Write(ref minuteEnds, now + Minute);
+    }
+}

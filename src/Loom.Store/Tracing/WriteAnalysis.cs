@@ -1,0 +1,129 @@
+using Loom.Raft;
+
+namespace Loom.Store.Tracing;
+
+/// <summary>
+/// Makes a report of what the members have said. The stages come from the clock of the write's member alone. The other
+/// members add durations, never times.
+/// </summary>
+internal static class WriteAnalysis
+{
+    public static WriteReport Report(ObservedWrite write)
+    {
+        if (write.Entry is not { } entry)
+        {
+            return write.Known.Failure is null ? WriteCauses.OfSnapshot(write.Known) : write.Known;
+        }
+
+        IReadOnlyList<MemberPart> parts = write.Parts;
+        MemberPart? leader = parts.FirstOrDefault(part =>
+            part.Member.Id == entry.Leader || part.Facts?.Acknowledged is not null
+        );
+        TimeSpan? appended = LeaderAppended(write, entry, leader);
+        MemberWrite Describe(MemberPart part) =>
+            part.Member.Id == write.Origin && entry.Durable is { } durable
+                ? PartOf(part, leader, appended) with
+                {
+                    IsDurable = true,
+                    DurableAfter = Since(write, durable),
+                }
+                : PartOf(part, leader, appended);
+
+        WriteReport report = write.Known with
+        {
+            Leader = entry.Leader == write.Origin ? write.Known.Member : leader?.Member.Name ?? "",
+            Stages = Stages(write, entry),
+            Members =
+            [
+                .. parts
+                    .Select(Describe)
+                    .OrderBy(member => !member.IsDurable)
+                    .ThenBy(member => member.DurableAfter ?? TimeSpan.MaxValue),
+            ],
+        };
+        return WriteCauses.Of(report, Ticks(leader?.Facts?.Commit));
+    }
+
+    /// <summary>Each stage ends at its moment, or where the stage before it ended, if that is later.</summary>
+    private static WriteStages? Stages(ObservedWrite write, EntryTimes entry)
+    {
+        if (entry is not { Appended: { } appended, Durable: { } durable, Committed: { } committed })
+        {
+            return null;
+        }
+
+        TimeSpan passed = TimeSpan.Zero;
+        TimeSpan Until(long moment)
+        {
+            TimeSpan stage = NotNegative(Since(write, Math.Min(moment, write.Times.Ended)) - passed);
+            passed += stage;
+            return stage;
+        }
+
+        bool isForwarded = write.Times.Sent != 0 && entry.Leader != write.Origin;
+        return new WriteStages(
+            Election: Until(entry.LeaderFound ?? write.Times.Began),
+            Queue: Until(isForwarded ? write.Times.Sent : appended),
+            Forward: Until(appended),
+            Commit: Until(committed),
+            Flush: Until(durable),
+            Apply: Until(write.Times.Ended)
+        );
+    }
+
+    /// <summary>
+    /// When the leader appended the entry, since the write began. On another member that is half a round trip before the
+    /// entry came back, and never before the write was sent.
+    /// </summary>
+    private static TimeSpan? LeaderAppended(ObservedWrite write, EntryTimes entry, MemberPart? leader)
+    {
+        if (entry.Appended is not { } appended)
+        {
+            return null;
+        }
+
+        TimeSpan back = Since(write, appended);
+        if (entry.Leader == write.Origin || write.Times.Sent == 0)
+        {
+            return back;
+        }
+
+        TimeSpan way = NotNegative(back - Since(write, write.Times.Sent));
+        MemberPart? own = write.Parts.FirstOrDefault(part => part.Member.Id == write.Origin);
+        TimeSpan oneWay = ((own is null ? null : NetworkOf(own, leader)) ?? way) / 2;
+        return back - (oneWay < way ? oneWay : way);
+    }
+
+    private static MemberWrite PartOf(MemberPart part, MemberPart? leader, TimeSpan? appended)
+    {
+        TimeSpan? acknowledged = AcknowledgedOf(part, leader),
+            network = NetworkOf(part, leader),
+            disk = Ticks(part.Facts?.Disk);
+        return new MemberWrite(part.Member.Name, part.Member.Datacenter, part.Member.Role)
+        {
+            IsDurable = part.Facts?.IsDurable == true || acknowledged is not null,
+            DurableAfter = appended + (network / 2) + disk,
+            AcknowledgedAfter = appended + acknowledged,
+            Network = network,
+            Disk = disk,
+            Problem = part.Facts is null ? part.Problem : null,
+        };
+    }
+
+    /// <summary>Since the leader appended the entry. The leader acknowledges by its own flush.</summary>
+    private static TimeSpan? AcknowledgedOf(MemberPart part, MemberPart? leader) =>
+        part == leader ? Ticks(part.Facts?.Disk)
+        : leader?.Facts?.Acknowledged?.TryGetValue(part.Member.Id.Value, out long ticks) == true ? Ticks(ticks)
+        : null;
+
+    /// <summary>What the member's disk does not explain of the leader's wait.</summary>
+    private static TimeSpan? NetworkOf(MemberPart part, MemberPart? leader) =>
+        AcknowledgedOf(part, leader) - Ticks(part.Facts?.Disk) is { } rest ? NotNegative(rest) : null;
+
+    private static TimeSpan Since(ObservedWrite write, long moment) =>
+        TimeSpan.FromTicks((moment - write.Times.Began) / 100);
+
+    private static TimeSpan? Ticks(long? ticks) => ticks is { } known ? TimeSpan.FromTicks(known) : null;
+
+    private static TimeSpan NotNegative(TimeSpan time) => time < TimeSpan.Zero ? TimeSpan.Zero : time;
+}

@@ -1,0 +1,29 @@
+using System.Text.Json.Serialization;
+
+namespace Loom.Store;
+
+/// <summary>What took the most time of a write.</summary>
+[JsonConverter(typeof(JsonStringEnumConverter<WriteCause>))]
+public enum WriteCause
+{
+    /// <summary>The members no longer know.</summary>
+    Unknown = 0,
+
+    /// <summary>The member waited for a leader.</summary>
+    Election = 1,
+
+    /// <summary>The write waited in its member before it was sent.</summary>
+    Queue = 2,
+
+    /// <summary>The link between the leader and another member, or a pause of one of their processes.</summary>
+    Network = 3,
+
+    /// <summary>A member's disk.</summary>
+    Disk = 4,
+
+    /// <summary>The member applied this write, or those before it.</summary>
+    Apply = 5,
+
+    /// <summary>The write waited for a quorum. Which voter was late is not known.</summary>
+    Quorum = 6,
+}

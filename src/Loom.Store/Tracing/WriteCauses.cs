@@ -1,0 +1,187 @@
+using System.Globalization;
+using Loom.Raft;
+
+namespace Loom.Store.Tracing;
+
+/// <summary>Names the cause of a write's longest stage, and says what to do about it.</summary>
+internal static class WriteCauses
+{
+    private const string CheckVoters = "Run loom status to see which voters are missing or behind.";
+
+    /// <param name="report">With its stages and members.</param>
+    /// <param name="leaderCommit">How long the leader waited for its quorum; null: not known.</param>
+    public static WriteReport Of(WriteReport report, TimeSpan? leaderCommit)
+    {
+        if (report.Stages is not { } stages)
+        {
+            return report with
+            {
+                Explanation = $"{report.Member} handled so many writes meanwhile that it forgot the stages of this one.",
+                Advice = $"Read the log of {report.Member} at that time.",
+            };
+        }
+
+        (TimeSpan Took, Func<WriteReport> Explain)[] causes =
+        [
+            (stages.Election, () => Election(report, stages.Election)),
+            (stages.Queue, () => Queue(report, stages.Queue)),
+            (stages.Forward, () => Network(report, report.Member, stages.Forward)),
+            (stages.Commit, () => Commit(report, stages.Commit, leaderCommit)),
+            (stages.Flush, () => Disk(report, report.Member, stages.Flush)),
+            (stages.Apply, () => Apply(report, stages.Apply)),
+        ];
+        return causes.MaxBy(cause => cause.Took).Explain();
+    }
+
+    public static WriteReport OfSnapshot(WriteReport report) =>
+        report with
+        {
+            CauseMember = report.Member,
+            Explanation = $"{report.Member} was far behind, and learned the outcome from another member's snapshot.",
+            Advice = $"Read the log of {report.Member} to see why it fell behind.",
+        };
+
+    /// <summary>A write that failed has no entry to ask about. The member's status at that moment says the most.</summary>
+    public static WriteReport OfFailure(
+        WriteReport report,
+        RaftException error,
+        RaftNodeStatus status,
+        Configuration members
+    )
+    {
+        string self = report.Member,
+            failed = $"The write failed after {Text(report.Duration)}";
+        (WriteCause cause, string member, string explanation, string advice) = status switch
+        {
+            { LogPause: not null } or { ApplyPause: not null } => (
+                WriteCause.Disk,
+                self,
+                $"{failed}, while the disk of {self} was full.",
+                "Free space on that disk."
+            ),
+            { NoQuorum: true } or { Leader.IsNone: true } => (
+                WriteCause.Election,
+                "",
+                $"{failed}, while {self} knew no leader with a quorum.",
+                CheckVoters
+            ),
+            _ when error.Code == RaftErrorCode.Overloaded => (
+                WriteCause.Queue,
+                self,
+                $"{failed}, because too many writes were waiting.",
+                "Send fewer writes at once."
+            ),
+            _ => (
+                WriteCause.Unknown,
+                "",
+                $"{failed}, before {self} had applied it.",
+                "Look at the other slow writes of that time. Give the call more time if it was cancelled early."
+            ),
+        };
+        return With(report, cause, member, explanation, advice) with
+        {
+            Failure = error.Message,
+            Leader = members.Find(status.Leader)?.Name ?? "",
+        };
+    }
+
+    private static WriteReport Election(WriteReport report, TimeSpan took) =>
+        With(
+            report,
+            WriteCause.Election,
+            "",
+            $"The write waited {Text(took)} until {report.Member} found a leader.",
+            "That is normal after a start or the loss of a leader. If it happens often, read the members' logs for the reason."
+        );
+
+    /// <summary>A write does not wake the member while a flush is under way, so a slow disk shows as a queue too.</summary>
+    private static WriteReport Queue(WriteReport report, TimeSpan took) =>
+        report.Members.FirstOrDefault(member => member.Name == report.Member)?.Disk > took / 2
+            ? Disk(report, report.Member, took)
+            : With(
+                report,
+                WriteCause.Queue,
+                report.Member,
+                $"The write waited {Text(took)} on {report.Member} before it went to the log.",
+                $"That is normal for a member's first write, which opens a session. Otherwise check the processor load of {report.Member}, or send fewer writes at once."
+            );
+
+    private static WriteReport Commit(WriteReport report, TimeSpan took, TimeSpan? leaderCommit)
+    {
+        if (report.Member != report.Leader && leaderCommit < took / 2)
+        {
+            // The leader had its quorum early, and the news was slow.
+            return Network(report, report.Member, took);
+        }
+
+        // The acknowledgement that completed the quorum is the last one that came before the commit.
+        MemberWrite? leader = report.Members.FirstOrDefault(member => member.Name == report.Leader);
+        TimeSpan? committed = leader?.AcknowledgedAfter - leader?.Disk + leaderCommit;
+        MemberWrite? last = report
+            .Members.Where(member => member.Role == MemberRole.Voter)
+            .Where(member => (member.Network + member.Disk <= leaderCommit) || member.AcknowledgedAfter <= committed)
+            .MaxBy(member => member.AcknowledgedAfter);
+        return last switch
+        {
+            { Disk: { } disk, Network: { } network } when disk + network >= leaderCommit / 2 => disk >= network
+                ? Disk(report, last.Name, disk)
+                : Network(report, last.Name, network),
+            _ => With(
+                report,
+                WriteCause.Quorum,
+                "",
+                $"The write waited {Text(took)} for a quorum. Which voter was late is not known.",
+                CheckVoters
+            ),
+        };
+    }
+
+    private static WriteReport Disk(WriteReport report, string member, TimeSpan took) =>
+        With(
+            report,
+            WriteCause.Disk,
+            member,
+            $"The write waited {Text(took)} for the disk of {Placed(report, member)}.",
+            $"If that is too slow, give the data directory of {member} a faster disk, or one that no other program uses."
+        );
+
+    private static WriteReport Network(WriteReport report, string member, TimeSpan took) =>
+        With(
+            report,
+            WriteCause.Network,
+            member,
+            $"The write spent {Text(took)} between {Placed(report, member)} and the leader {Placed(report, report.Leader)}".TrimEnd()
+                + ".",
+            "Compare that with the round trips in loom status. If they are shorter, check the link and the load of both machines. "
+                + (
+                    member == report.Member
+                        ? "Otherwise write nearer to the leader, or move it with --preferred-datacenters."
+                        : "Otherwise place the voters nearer to each other."
+                )
+        );
+
+    private static WriteReport Apply(WriteReport report, TimeSpan took) =>
+        With(
+            report,
+            WriteCause.Apply,
+            report.Member,
+            $"{report.Member} took {Text(took)} to apply this write and those before it.",
+            $"Split large deletes and transactions. Check the processor load of {report.Member}."
+        );
+
+    private static WriteReport With(
+        WriteReport report,
+        WriteCause cause,
+        string member,
+        string explanation,
+        string advice
+    ) => report with { Cause = cause, CauseMember = member, Explanation = explanation, Advice = advice };
+
+    private static string Placed(WriteReport report, string name) =>
+        report.Members.FirstOrDefault(member => member.Name == name) is { } found && found.Datacenter != name
+            ? $"{name} ({found.Datacenter})"
+            : name;
+
+    private static string Text(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds:0.0} ms");
+}

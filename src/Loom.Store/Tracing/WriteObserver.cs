@@ -1,0 +1,154 @@
+using System.Diagnostics;
+using Loom.Raft;
+using Loom.Shared;
+using Loom.Store.Commands;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Tracing;
+
+/// <summary>
+/// Is told of each write of this member when it ends. It keeps those that are slow, traced or recorded. For any other
+/// write it compares a few numbers: no clock, no lock, no allocation.
+/// </summary>
+internal sealed class WriteObserver : IDisposable
+{
+    private const int MaxKeyBytes = 256;
+
+    private readonly RaftNode node;
+    private readonly string name;
+    private readonly SlowList slow = new();
+    private readonly FactCollector collector;
+
+    public WriteObserver(RaftNode node, string name, ILogger log)
+    {
+        this.node = node;
+        this.name = name;
+        collector = new FactCollector(node, log);
+        Slowest = new SlowestQuestions(node.Questions, slow);
+    }
+
+    public Recordings Recordings { get; } = new();
+
+    public SlowestQuestions Slowest { get; }
+
+    /// <summary>The write is applied here. The state may have refused it: it took its time all the same.</summary>
+    public void Written(Command command, int bytes, in ProposalResult answer, Activity? span)
+    {
+        ProposalTimes times = answer.Times;
+        Recordings.Recording? recording = Recordings.Current;
+        if (recording is null && span is not { Recorded: true } && !slow.MayTake(times))
+        {
+            return;
+        }
+
+        long index = times.Term == 0 ? 0 : answer.Index;
+        ObservedWrite write = new()
+        {
+            Known = Describe(command, bytes, times, span) with { Index = index, Term = times.Term },
+            Origin = node.Status.MemberId,
+            Times = times,
+            Entry = index == 0 ? null : node.TimesOf(index, times.Term),
+            Span = span is { Recorded: true } ? span.Context : default,
+        };
+        recording?.Add(write);
+        bool isKept = slow.TryTake(write) || recording is not null;
+        if (span is { Recorded: true })
+        {
+            WriteSpans.Tag(span, write);
+        }
+
+        if (write.Entry is null || (!isKept && write.Span == default))
+        {
+            write.Settle();
+        }
+        else if (!collector.TryAdd(write, isKept))
+        {
+            _ = span?.SetTag("loom.details.dropped", true);
+        }
+    }
+
+    /// <summary>The caller got an error instead of an answer. Such writes are often the slowest.</summary>
+    public void Failed(Command command, int bytes, RaftException error, Activity? span)
+    {
+        long now = MonotonicClock.Nanoseconds;
+        ProposalTimes times = new(0, now - (error.Waited.Ticks * 100), 0, now);
+        Recordings.Recording? recording = Recordings.Current;
+        if (recording is null && !slow.MayTake(times))
+        {
+            return;
+        }
+
+        RaftNodeStatus status = node.Status;
+        ObservedWrite write = new()
+        {
+            Known = WriteCauses.OfFailure(Describe(command, bytes, times, span), error, status, node.Configuration),
+            Origin = status.MemberId,
+            Times = times,
+        };
+        write.Settle();
+        recording?.Add(write);
+        _ = slow.TryTake(write);
+    }
+
+    public void Dispose()
+    {
+        Slowest.Dispose();
+        collector.Dispose();
+    }
+
+    private WriteReport Describe(Command command, int bytes, ProposalTimes times, Activity? span)
+    {
+        ReadOnlySpan<byte> key = KeyOf(command).Span;
+        return new WriteReport
+        {
+            Member = name,
+            Operation = NameOf(command),
+            Key = key[..Math.Min(key.Length, MaxKeyBytes)].ToArray(),
+            Bytes = bytes,
+            Began = DateTimeOffset.UtcNow.AddTicks((times.Began - MonotonicClock.Nanoseconds) / 100),
+            Duration = TimeSpan.FromTicks((times.Ended - times.Began) / 100),
+            TraceId = span is { Recorded: true } ? span.TraceId.ToHexString() : null,
+        };
+    }
+
+    private static string NameOf(Command command) =>
+        command switch
+        {
+            PutCommand => "put",
+            DeleteCommand => "delete",
+            TransactionCommand => "transaction",
+            CompactCommand => "compaction",
+            LeaseGrantCommand => "lease grant",
+            LeaseRevokeCommand => "lease revocation",
+            LeaseRenewCommand => "lease renewal",
+            LeaseExpireCommand => "lease expiry",
+            AlarmCommand => "alarm",
+            AuthCommand => "change of users",
+            AuthenticateCommand => "login",
+            TokenUseCommand => "token renewal",
+            _ => "write",
+        };
+
+    private static ReadOnlyMemory<byte> KeyOf(Command command) =>
+        command switch
+        {
+            PutCommand put => put.Put.Key,
+            DeleteCommand delete => delete.Delete.Range.Start,
+            TransactionCommand transaction => KeyOf(transaction.Transaction),
+            _ => default,
+        };
+
+    private static ReadOnlyMemory<byte> KeyOf(Transaction transaction) =>
+        transaction
+            .Success.Concat(transaction.Failure)
+            .Select(operation =>
+                operation switch
+                {
+                    PutOperation put => put.Key,
+                    DeleteOperation delete => delete.Range.Start,
+                    NestedOperation nested => KeyOf(nested.Transaction),
+                    _ => default,
+                }
+            )
+            .FirstOrDefault(key => !key.IsEmpty);
+}

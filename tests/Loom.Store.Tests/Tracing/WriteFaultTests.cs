@@ -1,0 +1,145 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Tracing.ObservedCluster;
+
+namespace Loom.Store.Tests.Tracing;
+
+/// <summary>Goal: a report names the fault that a test has made. No test sets an upper limit on a time.</summary>
+internal sealed class WriteFaultTests
+{
+    [SetUp]
+    public void RequireTime() => TestRun.RequireTime();
+
+    [Test]
+    public async Task A_long_link_is_the_cause_on_the_leader_on_a_follower_and_on_a_standby()
+    {
+        TimeSpan distance = TimeSpan.FromMilliseconds(100);
+        await using ObservedCluster cluster = new() { Distance = distance };
+        await cluster.StartAsync();
+
+        foreach (Func<string> writer in (Func<string>[])[() => cluster.Leader, () => cluster.Followers[0], () => Standby])
+        {
+            WriteReport report = await UntilAsync(
+                () => cluster.WriteAsync(writer()),
+                report =>
+                    IsWhole(report)
+                    && report.Cause == WriteCause.Network
+                    && report.Member == writer()
+                    && report.Leader == cluster.Leader
+            );
+
+            WriteStages stages = report.Stages!;
+            string home = report.Leader[..^1];
+            Assert.That(
+                stages.Election + stages.Queue + stages.Forward + stages.Commit + stages.Flush + stages.Apply,
+                Is.EqualTo(report.Duration)
+            );
+            Assert.That(stages.Forward == TimeSpan.Zero, Is.EqualTo(report.Member == report.Leader));
+            Assert.That(report.Datacenters.Select(first => first.Datacenter), Is.EquivalentTo((string[])["east", "west", "south"]));
+            Assert.That(report.Members.Select(member => member.IsDurable), Is.All.True);
+
+            // Not twice the distance: a step reads its clock once, and the delay's timer is coarse.
+            Assert.That(report.Members.Where(m => m.Datacenter != home).Select(m => m.Network), Is.All.GreaterThan(distance));
+            Assert.That(report.Explanation, Does.Contain($"the leader {report.Leader} ({home})"));
+        }
+    }
+
+    [Test]
+    public async Task The_slow_disk_that_the_write_waited_for_is_the_cause_and_a_slower_one_is_not()
+    {
+        await using ObservedCluster cluster = new();
+        await cluster.StartAsync();
+        await UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+        string needed = "",
+            slower = "";
+
+        WriteReport quorum = await UntilAsync(
+            () =>
+            {
+                (needed, slower) = (cluster.Followers[0], cluster.Followers[1]);
+                cluster.Disks[cluster.Leader].Milliseconds = 0;
+                cluster.Disks[needed].Milliseconds = 300;
+                cluster.Disks[slower].Milliseconds = 900;
+                return cluster.WriteAsync(Standby);
+            },
+            report => IsWhole(report) && (report.Cause, report.CauseMember) == (WriteCause.Disk, needed)
+        );
+        Assert.That(quorum.Stages!.Commit, Is.GreaterThan(TimeSpan.Zero));
+        Assert.That(quorum.Members.Single(m => m.Name == slower).Disk, Is.GreaterThan(TimeSpan.FromMilliseconds(800)));
+        Assert.That(quorum.Explanation, Does.Contain($"the disk of {needed}"));
+
+        // The quorum is fast now. But a member applies nothing that its own disk lacks.
+        cluster.Disks[needed].Milliseconds = 0;
+        await UntilAsync(
+            () => cluster.WriteAsync(slower),
+            report => (report.Cause, report.CauseMember) == (WriteCause.Disk, slower) && report.Stages!.Flush > report.Stages.Commit
+        );
+
+        // A member that made none of these writes finds them.
+        SlowWrites slow = await UntilAsync(
+            () => cluster[needed].Cluster.SlowestWritesAsync(SlowWrites.MaxCount),
+            slow => slow.Problems.Count == 0
+        );
+        Assert.That(slow.Writes.Select(write => write.Member), Is.SupersetOf((string[])[Standby, slower]));
+        Assert.That(slow.Writes.Select(write => write.Duration), Is.Ordered.Descending);
+    }
+
+    [Test]
+    public async Task An_election_is_the_cause_and_the_report_is_of_the_new_term()
+    {
+        await using ObservedCluster cluster = new();
+        await cluster.StartAsync();
+
+        (WriteReport before, WriteReport during) = await UntilAsync(
+            async () =>
+            {
+                WriteReport before = await UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+                await cluster.StopAsync(Voters);
+                Task<WriteReport> during = cluster.WriteAsync(Standby);
+                await Task.Delay(1500);
+                await cluster.StartAsync();
+                return Tuple.Create(before, await during);
+            },
+            reports => reports.Item2 is { Cause: WriteCause.Election, Failure: null }
+        );
+
+        Assert.That(during.Term, Is.GreaterThan(before.Term));
+        Assert.That(during.Stages!.Election, Is.GreaterThan(TimeSpan.FromSeconds(1)));
+        Assert.That(during.Explanation, Does.Contain($"until {Standby} found a leader"));
+    }
+
+    [Test]
+    public async Task A_member_that_is_down_is_named_and_a_write_that_fails_is_reported()
+    {
+        await using ObservedCluster cluster = new();
+        await cluster.StartAsync();
+        await UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+        string down = cluster.Followers[0];
+        await cluster.StopAsync(down);
+
+        WriteReport report = await UntilAsync(
+            () => cluster.WriteAsync(Standby),
+            report => report.Members.Count(member => member.IsDurable) == 3
+        );
+        Assert.That((report.Members[^1].Name, report.Members[^1].IsDurable), Is.EqualTo((down, false)));
+        Assert.That(report.Members[^1].Problem, Does.Contain(down));
+
+        await cluster.StopAsync([.. Voters.Except([down])]);
+        using WriteRecorder recorder = cluster[Standby].Cluster.RecordWrites();
+        await UntilAsync(
+            async () =>
+            {
+                using CancellationTokenSource patience = new(200);
+                await ((Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, 0, patience.Token).AsTask()).ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                );
+                return await recorder.ReportsAsync();
+            },
+            reports => reports.Count > 0
+        );
+        WriteReport failed = (await recorder.ReportsAsync())[0];
+        Assert.That((failed.Index, failed.Stages), Is.EqualTo((0L, (WriteStages?)null)));
+        Assert.That(failed.Failure, Is.Not.Null);
+        await UntilAsync(() => cluster[Standby].Cluster.SlowestWritesAsync(), slow => slow.Problems.Count == 3 && slow.Writes.Count > 0);
+    }
+}
