@@ -267,7 +267,10 @@ public sealed class RaftNode : IRaftNode
         }
         Call<ProposalResult> call = host.Calls.Proposals.Rent();
         long now = host.Now;
-        ProposalRequest request = new(payload, now + options.RequestTimeout.Ticks * 100, priority, call) { Began = now };
+        ProposalRequest request = new(payload, now + options.RequestTimeout.Ticks * 100, priority, call)
+        {
+            Began = now,
+        };
         ValueTask<ProposalResult> task = call.Task;
         if (cancellationToken.CanBeCanceled)
         {

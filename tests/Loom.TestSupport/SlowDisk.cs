@@ -45,19 +45,19 @@ public sealed class SlowDisk
 
     private sealed class SlowFiles(PosixFileSystem real, SlowDisk disk) : IFileSystem
     {
-    public bool FileExists(string path) => real.FileExists(path);
+        public bool FileExists(string path) => real.FileExists(path);
 
-    public void CreateDirectory(string path) => real.CreateDirectory(path);
+        public void CreateDirectory(string path) => real.CreateDirectory(path);
 
-    public IReadOnlyList<string> ListFiles(string directory) => real.ListFiles(directory);
+        public IReadOnlyList<string> ListFiles(string directory) => real.ListFiles(directory);
 
-    public IFile Open(string path, bool create) => new SlowFile(real.Open(path, create), disk);
+        public IFile Open(string path, bool create) => new SlowFile(real.Open(path, create), disk);
 
-    public void Rename(string from, string to) => real.Rename(from, to);
+        public void Rename(string from, string to) => real.Rename(from, to);
 
-    public void Delete(string path) => real.Delete(path);
+        public void Delete(string path) => real.Delete(path);
 
-    public void FlushDirectory(string path) => real.FlushDirectory(path);
+        public void FlushDirectory(string path) => real.FlushDirectory(path);
     }
 
     private sealed class SlowFile(IFile real, SlowDisk disk) : IFile

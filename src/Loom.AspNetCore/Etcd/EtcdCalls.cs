@@ -42,7 +42,12 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         catch (ObjectDisposedException closed) when (closed.ObjectName == nameof(LoomStore))
         {
             // A few calls read through the node's own store, and not through a caller's view.
-            throw Refuse(context, call, new LoomException(LoomErrorCode.Stopped, "LOOM1010: The store is closed."), span);
+            throw Refuse(
+                context,
+                call,
+                new LoomException(LoomErrorCode.Stopped, "LOOM1010: The store is closed."),
+                span
+            );
         }
         catch (Exception exception)
         {
@@ -86,7 +91,12 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         }
     }
 
-    private static RpcException Refuse(ServerCallContext context, CallMetrics.Counted call, LoomException exception, Activity? span = null)
+    private static RpcException Refuse(
+        ServerCallContext context,
+        CallMetrics.Counted call,
+        LoomException exception,
+        Activity? span = null
+    )
     {
         RpcException told = CallError.From(context.Method, exception);
         call.End(told);

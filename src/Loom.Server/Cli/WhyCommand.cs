@@ -21,7 +21,11 @@ internal static class WhyCommand
             Description = "How far to look back, such as 10m; at most 1h",
             DefaultValueFactory = _ => "1h",
         };
-        Command command = new("why", "Explain the slowest writes of the last hour, and say what to do") { limit, since };
+        Command command = new("why", "Explain the slowest writes of the last hour, and say what to do")
+        {
+            limit,
+            since,
+        };
         common.SetAction(command, async (parsed, session) =>
         {
             string period = parsed.GetValue(since)!;

@@ -33,7 +33,9 @@ internal static class WhyText
     private static void Write(DataWriter data, SlowWrite write)
     {
         string key = write.Key.IsEmpty ? "" : " " + DataWriter.Printable(write.Key);
-        data.Line($"{Time(write.DurationMs)}: {write.Operation}{key} ({write.Size} bytes) on {write.Member} at {Began(write)}");
+        data.Line(
+            $"{Time(write.DurationMs)}: {write.Operation}{key} ({write.Size} bytes) on {write.Member} at {Began(write)}"
+        );
         data.Fact("cause", write.Explanation);
         data.Fact("advice", write.Advice);
         if (write.Failure.Length > 0)
@@ -43,7 +45,10 @@ internal static class WhyText
 
         if (write.Stages.Count > 0)
         {
-            data.Fact("stages", string.Join(", ", write.Stages.Select(stage => $"{stage.Name} {Time(stage.DurationMs)}")));
+            data.Fact(
+                "stages",
+                string.Join(", ", write.Stages.Select(stage => $"{stage.Name} {Time(stage.DurationMs)}"))
+            );
         }
 
         if (write.TraceId.Length > 0)

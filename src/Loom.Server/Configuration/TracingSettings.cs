@@ -26,9 +26,21 @@ internal sealed record TracingSettings
                     "false",
                     $"send traces to an OpenTelemetry collector; {GeneralEndpoint} turns this on too"
                 ),
-                new(Address, SettingKind.Text, SettingUse.Works, "localhost:4317", "the collector: host:port, or a URL"),
+                new(
+                    Address,
+                    SettingKind.Text,
+                    SettingUse.Works,
+                    "localhost:4317",
+                    "the collector: host:port, or a URL"
+                ),
                 new(Service, SettingKind.Text, SettingUse.Works, "loom", "service.name of the traces"),
-                new(Instance, SettingKind.Text, SettingUse.Works, "", "service.instance.id of the traces (default: --name)"),
+                new(
+                    Instance,
+                    SettingKind.Text,
+                    SettingUse.Works,
+                    "",
+                    "service.instance.id of the traces (default: --name)"
+                ),
                 Setting.Of(Rate, SettingKind.Integer, NodeOptionTable.TracingSamplingRate),
             ]
         from named in (Setting[])
@@ -74,13 +86,15 @@ internal sealed record TracingSettings
         bool isOn = Given(Enable) is null
             ? url is not null && sources.OpenTelemetry("OTEL_TRACES_EXPORTER") != "none"
             : sources.IsOn(Named(Enable));
-        if (!isOn || string.Equals(sources.OpenTelemetry("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase))
+        if (
+            !isOn
+            || string.Equals(sources.OpenTelemetry("OTEL_SDK_DISABLED"), "true", StringComparison.OrdinalIgnoreCase)
+        )
         {
             return null;
         }
 
-        string protocol =
-            sources.OpenTelemetry("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL")
+        string protocol = sources.OpenTelemetry("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL")
             ?? sources.OpenTelemetry("OTEL_EXPORTER_OTLP_PROTOCOL")
             ?? "grpc";
         if (protocol is not ("grpc" or "http/protobuf"))
@@ -104,7 +118,8 @@ internal sealed record TracingSettings
         bool samplesByVariable = Given(Rate) is null && sources.OpenTelemetry("OTEL_TRACES_SAMPLER") is not null;
         return new TracingSettings
         {
-            Endpoint = isHttp && !isWhole ? new Uri(endpoint, endpoint.AbsolutePath.TrimEnd('/') + "/v1/traces") : endpoint,
+            Endpoint =
+                isHttp && !isWhole ? new Uri(endpoint, endpoint.AbsolutePath.TrimEnd('/') + "/v1/traces") : endpoint,
             IsHttp = isHttp,
             Headers = sources.OpenTelemetry("OTEL_EXPORTER_OTLP_TRACES_HEADERS"),
             ServiceName = Given(Service),
@@ -114,8 +129,11 @@ internal sealed record TracingSettings
     }
 
     private static Uri? Parse(string text) =>
-        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text, UriKind.Absolute, out Uri? uri)
-        && uri.Scheme is "http" or "https"
+        Uri.TryCreate(
+            text.Contains("://", StringComparison.Ordinal) ? text : "http://" + text,
+            UriKind.Absolute,
+            out Uri? uri
+        ) && uri.Scheme is "http" or "https"
             ? uri
             : null;
 

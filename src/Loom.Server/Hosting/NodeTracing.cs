@@ -48,7 +48,13 @@ internal sealed class NodeTracing : IDisposable
             return started;
         }
         catch (Exception refused)
-            when (refused is ArgumentException or FormatException or NotSupportedException or InvalidOperationException or IOException)
+            when (refused
+                    is ArgumentException
+                        or FormatException
+                        or NotSupportedException
+                        or InvalidOperationException
+                        or IOException
+            )
         {
             say($"warning: no traces are sent. Check the OTEL_ variables: {refused.Message}");
             return null;

@@ -25,6 +25,9 @@ internal sealed class FactCollector : IDisposable
     /// <summary>After this time (ns) a report says that a member does not have the write yet.</summary>
     private const long Patience = 5_000_000_000;
 
+    /// <summary>A member gets a second question: the pause that slowed a write often costs the first answer too.</summary>
+    private const int MaxMisses = 2;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
 
@@ -118,7 +121,10 @@ internal sealed class FactCollector : IDisposable
                 write.Parts =
                 [
                     .. members.Select(one =>
-                        Merge(write, new MemberPart(one.Member, one.Said.Facts?.ElementAtOrDefault(i), one.Said.Problem))
+                        Merge(
+                            write,
+                            new MemberPart(one.Member, one.Said.Facts?.ElementAtOrDefault(i), one.Said.Problem)
+                        )
                     ),
                 ];
             }
@@ -136,13 +142,15 @@ internal sealed class FactCollector : IDisposable
         }
     }
 
-    private static MemberPart Merge(ObservedWrite write, MemberPart said) =>
-        write.Parts.FirstOrDefault(part => part.Member.Id == said.Member.Id)?.Facts is { } earlier
-            ? said with
-            {
-                Facts = said.Facts is null ? earlier : earlier.With(said.Facts),
-            }
-            : said;
+    private static MemberPart Merge(ObservedWrite write, MemberPart said)
+    {
+        MemberPart? earlier = write.Parts.FirstOrDefault(part => part.Member.Id == said.Member.Id);
+        return said with
+        {
+            Facts = said.Facts is null ? earlier?.Facts : earlier?.Facts?.With(said.Facts) ?? said.Facts,
+            Misses = said.Problem is null ? 0 : (earlier?.Misses ?? 0) + 1,
+        };
+    }
 
     /// <summary>Each member that answers has the write, and the leader has heard so, as far as it still listens.</summary>
     private bool IsComplete(ObservedWrite write)
@@ -150,7 +158,7 @@ internal sealed class FactCollector : IDisposable
         MemberPart? leader = write.Parts.FirstOrDefault(part => part.Facts?.Acknowledged is not null);
         bool listens = leader is { Problem: null } && node.Status.Term == write.Known.Term;
         return write.Parts.All(part =>
-            part.Problem is not null
+            part.Misses >= MaxMisses
             || (
                 part.Facts is { IsDurable: true }
                 && (!listens || part == leader || leader!.Facts!.Acknowledged!.ContainsKey(part.Member.Id.Value))

@@ -39,4 +39,8 @@ internal sealed class ObservedWrite
 /// <param name="Member">Who was asked.</param>
 /// <param name="Facts">Null: it never answered.</param>
 /// <param name="Problem">Why it did not answer the last question; null: it did.</param>
-internal sealed record MemberPart(Member Member, EntryFacts? Facts, string? Problem);
+internal sealed record MemberPart(Member Member, EntryFacts? Facts, string? Problem)
+{
+    /// <summary>How many questions in a row it did not answer.</summary>
+    public int Misses { get; init; }
+}

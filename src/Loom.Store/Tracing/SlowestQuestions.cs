@@ -61,8 +61,7 @@ internal sealed class SlowestQuestions : IDisposable
     private async ValueTask<byte[]> AnswerAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         long asked = MonotonicClock.Nanoseconds;
-        SlowestQuestion question =
-            JsonSerializer.Deserialize(bytes.Span, TraceJson.Default.SlowestQuestion)
+        SlowestQuestion question = JsonSerializer.Deserialize(bytes.Span, TraceJson.Default.SlowestQuestion)
             ?? throw new JsonException("The question is empty.");
         ObservedWrite[] writes = slow.Slowest(
             Math.Min(question.Count, SlowWrites.MaxCount),

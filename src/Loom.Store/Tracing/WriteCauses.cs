@@ -16,7 +16,8 @@ internal static class WriteCauses
         {
             return report with
             {
-                Explanation = $"{report.Member} handled so many writes meanwhile that it forgot the stages of this one.",
+                Explanation =
+                    $"{report.Member} handled so many writes meanwhile that it forgot the stages of this one.",
                 Advice = $"Read the log of {report.Member} at that time.",
             };
         }

@@ -11,7 +11,13 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Loom.Server.Tests.Tracing;
 
 /// <summary>A span as it came over the wire. Its attributes include those of its resource, texts only.</summary>
-internal sealed record ReceivedSpan(string Trace, string Id, string Parent, string Name, Dictionary<string, string> Texts);
+internal sealed record ReceivedSpan(
+    string Trace,
+    string Id,
+    string Parent,
+    string Name,
+    Dictionary<string, string> Texts
+);
 
 /// <summary>
 /// Takes traces as a collector does, over gRPC or HTTP, and decodes them by the field numbers of OTLP's trace.proto.
@@ -30,7 +36,9 @@ internal sealed class OtlpReceiver : IAsyncDisposable
         builder
             .WebHost.UseKestrelCore()
             .ConfigureKestrel(kestrel =>
-                kestrel.Listen(IPAddress.Loopback, Port, listen => listen.Protocols = grpc ? HttpProtocols.Http2 : HttpProtocols.Http1)
+                kestrel.Listen(IPAddress.Loopback, Port, listen =>
+                    listen.Protocols = grpc ? HttpProtocols.Http2 : HttpProtocols.Http1
+                )
             );
         server = builder.Build();
         server.Run(context => TakeAsync(context, grpc));
@@ -69,7 +77,10 @@ internal sealed class OtlpReceiver : IAsyncDisposable
                 string Hex(int field) => Convert.ToHexStringLower(Field(span, field).Span);
                 Dictionary<string, string> texts = Fields(Field(ofResource, 1), 1)
                     .Concat(Fields(span, 9))
-                    .ToDictionary(pair => Field(pair, 1).ToStringUtf8(), pair => Field(Field(pair, 2), 1).ToStringUtf8());
+                    .ToDictionary(
+                        pair => Field(pair, 1).ToStringUtf8(),
+                        pair => Field(Field(pair, 2), 1).ToStringUtf8()
+                    );
                 spans.Enqueue(new ReceivedSpan(Hex(1), Hex(2), Hex(4), Field(span, 5).ToStringUtf8(), texts));
             }
         }

@@ -19,7 +19,12 @@ internal sealed class TraceExportTests
     private const string ClientSpan = "b7ad6b7169203331";
     private const string Put = "etcdserverpb.KV/Put";
 
-    private static readonly string[] Datacenters = ["loom.datacenter east", "loom.datacenter west", "loom.datacenter south"];
+    private static readonly string[] Datacenters =
+    [
+        "loom.datacenter east",
+        "loom.datacenter west",
+        "loom.datacenter south",
+    ];
 
     private string directory = "";
 
@@ -56,7 +61,9 @@ internal sealed class TraceExportTests
         {
             ReceivedSpan[] spans = await collector.TraceAsync(trace, [Put, "loom.write", .. Datacenters]);
             string[] Path(ReceivedSpan span) =>
-                span.Parent == ClientSpan ? [span.Name] : [.. Path(spans.Single(one => one.Id == span.Parent)), span.Name];
+                span.Parent == ClientSpan
+                    ? [span.Name]
+                    : [.. Path(spans.Single(one => one.Id == span.Parent)), span.Name];
 
             Assert.That(
                 spans.Where(span => Datacenters.Contains(span.Name)).Select(span => Path(span)[..^1]),
@@ -136,15 +143,23 @@ internal sealed class TraceExportTests
                 await PutAsync(cluster.Channel("west1"), null);
                 return await CommandRun.OfAsync([.. why, "-o", "table", "--since", "2m"]);
             },
-            run => run.Output.Contains("and the leader", StringComparison.Ordinal) && run.Output.Contains("on west1", StringComparison.Ordinal)
+            run =>
+                run.Output.Contains("and the leader", StringComparison.Ordinal)
+                && run.Output.Contains("on west1", StringComparison.Ordinal)
         );
-        Assert.That(text.Output, Does.Contain("put secret").And.Contain("stages      election").And.Contain("ON DISK AFTER"));
+        Assert.That(
+            text.Output,
+            Does.Contain("put secret").And.Contain("stages      election").And.Contain("ON DISK AFTER")
+        );
 
         CommandRun json = await CommandRun.OfAsync([.. why, "-o", "json"]);
         using JsonDocument document = JsonDocument.Parse(json.Output);
         foreach (JsonElement write in document.RootElement.GetProperty("writes").EnumerateArray())
         {
-            double[] stages = [.. write.GetProperty("stages_ms").EnumerateObject().Select(stage => stage.Value.GetDouble())];
+            double[] stages =
+            [
+                .. write.GetProperty("stages_ms").EnumerateObject().Select(stage => stage.Value.GetDouble()),
+            ];
             Assert.That(stages.Sum(), Is.Zero.Or.EqualTo(write.GetProperty("duration_ms").GetDouble()).Within(0.001));
         }
     }
@@ -154,7 +169,11 @@ internal sealed class TraceExportTests
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         variables["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"http://127.0.0.1:{collector}";
         variables["OTEL_BSP_SCHEDULE_DELAY"] = "50";
-        ServeProcess node = new(directory, ["--listen-client-urls", url, "--election-timeout=10000", "--exit-with-stdin"], variables);
+        ServeProcess node = new(
+            directory,
+            ["--listen-client-urls", url, "--election-timeout=10000", "--exit-with-stdin"],
+            variables
+        );
         await node.WaitUntilReadyAsync();
         return (node, url);
     }
@@ -169,7 +188,10 @@ internal sealed class TraceExportTests
         {
             try
             {
-                await new KV.KVClient(channel).PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("secret") }, headers);
+                await new KV.KVClient(channel).PutAsync(
+                    new PutRequest { Key = ByteString.CopyFromUtf8("secret") },
+                    headers
+                );
                 return;
             }
             catch (RpcException) when (tries < 60)
@@ -182,7 +204,10 @@ internal sealed class TraceExportTests
     private static async Task PostAsync(string url, string traceparent)
     {
         using HttpClient client = new();
-        using HttpRequestMessage request = new(HttpMethod.Post, url + "/v3/kv/put") { Content = new StringContent("""{"key":"YQ=="}""") };
+        using HttpRequestMessage request = new(HttpMethod.Post, url + "/v3/kv/put")
+        {
+            Content = new StringContent("""{"key":"YQ=="}"""),
+        };
         request.Headers.TryAddWithoutValidation("traceparent", traceparent);
         using HttpResponseMessage response = await client.SendAsync(request);
         response.EnsureSuccessStatusCode();

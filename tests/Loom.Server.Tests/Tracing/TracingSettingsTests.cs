@@ -36,7 +36,10 @@ internal sealed class TracingSettingsTests
     [TestCase("--distributed-tracing-address=ftp://otel")]
     [TestCase("--distributed-tracing-sampling-rate=1000001")]
     public void A_wrong_flag_ends_the_start(string flag) =>
-        Assert.That(() => Read($"{On} {flag}"), Throws.InstanceOf<ConfigurationException>().With.Message.Contain(flag.Split('=')[0]));
+        Assert.That(
+            () => Read($"{On} {flag}"),
+            Throws.InstanceOf<ConfigurationException>().With.Message.Contain(flag.Split('=')[0])
+        );
 
     [TestCase("OTEL_EXPORTER_OTLP_ENDPOINT=ftp://otel")]
     [TestCase($"{Endpoint} OTEL_EXPORTER_OTLP_PROTOCOL=http/json")]
@@ -58,8 +61,12 @@ internal sealed class TracingSettingsTests
 
     private static ServeSettings Read(string given)
     {
-        ILookup<bool, string> words = given.Split(' ', StringSplitOptions.RemoveEmptyEntries).ToLookup(word => word[0] == '-');
-        Dictionary<string, string> variables = words[false].Select(word => word.Split('=')).ToDictionary(pair => pair[0], pair => pair[1]);
+        ILookup<bool, string> words = given
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .ToLookup(word => word[0] == '-');
+        Dictionary<string, string> variables = words[false]
+            .Select(word => word.Split('='))
+            .ToDictionary(pair => pair[0], pair => pair[1]);
         return ServeSettings.From(SettingSources.Read([.. words[true]], variables, File.ReadAllText));
     }
 }

@@ -106,13 +106,16 @@ internal sealed class ObservedCluster : IAsyncDisposable
                 return result;
             }
 
-            Assert.That(Environment.TickCount64, Is.LessThan(until), () => System.Text.Json.JsonSerializer.Serialize(result));
+            Assert.That(Environment.TickCount64, Is.LessThan(until), () =>
+                System.Text.Json.JsonSerializer.Serialize(result)
+            );
         }
     }
 
     /// <summary>Every member has the write, and all its figures are there.</summary>
     public static bool IsWhole(WriteReport report) =>
-        report.Members.Count == 4 && report.Members.All(member => member is { DurableAfter: not null, Network: not null });
+        report.Members.Count == 4
+        && report.Members.All(member => member is { DurableAfter: not null, Network: not null });
 
     public async ValueTask DisposeAsync()
     {

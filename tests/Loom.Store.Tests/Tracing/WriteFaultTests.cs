@@ -17,7 +17,9 @@ internal sealed class WriteFaultTests
         await using ObservedCluster cluster = new() { Distance = distance };
         await cluster.StartAsync();
 
-        foreach (Func<string> writer in (Func<string>[])[() => cluster.Leader, () => cluster.Followers[0], () => Standby])
+        foreach (
+            Func<string> writer in (Func<string>[])[() => cluster.Leader, () => cluster.Followers[0], () => Standby]
+        )
         {
             WriteReport report = await UntilAsync(
                 () => cluster.WriteAsync(writer()),
@@ -35,11 +37,16 @@ internal sealed class WriteFaultTests
                 Is.EqualTo(report.Duration)
             );
             Assert.That(stages.Forward == TimeSpan.Zero, Is.EqualTo(report.Member == report.Leader));
-            Assert.That(report.Datacenters.Select(first => first.Datacenter), Is.EquivalentTo((string[])["east", "west", "south"]));
+            Assert.That(
+                report.Datacenters.Select(first => first.Datacenter),
+                Is.EquivalentTo((string[])["east", "west", "south"])
+            );
             Assert.That(report.Members.Select(member => member.IsDurable), Is.All.True);
 
-            // Not twice the distance: a step reads its clock once, and the delay's timer is coarse.
-            Assert.That(report.Members.Where(m => m.Datacenter != home).Select(m => m.Network), Is.All.GreaterThan(distance));
+            Assert.That(
+                report.Members.Where(m => m.Datacenter != home).Select(m => m.Network),
+                Is.All.GreaterThan(distance)
+            );
             Assert.That(report.Explanation, Does.Contain($"the leader {report.Leader} ({home})"));
         }
     }
@@ -72,7 +79,9 @@ internal sealed class WriteFaultTests
         cluster.Disks[needed].Milliseconds = 0;
         await UntilAsync(
             () => cluster.WriteAsync(slower),
-            report => (report.Cause, report.CauseMember) == (WriteCause.Disk, slower) && report.Stages!.Flush > report.Stages.Commit
+            report =>
+                (report.Cause, report.CauseMember) == (WriteCause.Disk, slower)
+                && report.Stages!.Flush > report.Stages.Commit
         );
 
         // A member that made none of these writes finds them.
@@ -130,7 +139,9 @@ internal sealed class WriteFaultTests
             async () =>
             {
                 using CancellationTokenSource patience = new(200);
-                await ((Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, 0, patience.Token).AsTask()).ConfigureAwait(
+                await (
+                    (Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, 0, patience.Token).AsTask()
+                ).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
                 );
                 return await recorder.ReportsAsync();
@@ -140,6 +151,9 @@ internal sealed class WriteFaultTests
         WriteReport failed = (await recorder.ReportsAsync())[0];
         Assert.That((failed.Index, failed.Stages), Is.EqualTo((0L, (WriteStages?)null)));
         Assert.That(failed.Failure, Is.Not.Null);
-        await UntilAsync(() => cluster[Standby].Cluster.SlowestWritesAsync(), slow => slow.Problems.Count == 3 && slow.Writes.Count > 0);
+        await UntilAsync(
+            () => cluster[Standby].Cluster.SlowestWritesAsync(),
+            slow => slow.Problems.Count == 3 && slow.Writes.Count > 0
+        );
     }
 }

@@ -49,7 +49,9 @@ internal sealed class WriteReportTests
             await store.PutAsync(Bytes("inner"), default);
         }
 
-        await Task.Run(async () => await store.TransactAsync(t => t.Get(Bytes("read")).Put(Bytes(new('b', 300)), default)));
+        await Task.Run(async () =>
+            await store.TransactAsync(t => t.Get(Bytes("read")).Put(Bytes(new('b', 300)), default))
+        );
         recorder.Dispose();
         await store.PutAsync(Bytes("later"), default);
 
@@ -72,7 +74,9 @@ internal sealed class WriteReportTests
         {
             ShouldListenTo = source => source.Name == "Loom.Store",
             Sample = (ref options) =>
-                options.Parent.TraceId == caller.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+                options.Parent.TraceId == caller.TraceId
+                    ? ActivitySamplingResult.AllDataAndRecorded
+                    : ActivitySamplingResult.None,
             ActivityStopped = ended.Enqueue,
         };
         ActivitySource.AddActivityListener(listener);
@@ -145,7 +149,14 @@ internal sealed class WriteReportTests
             foreach (long took in (long[])[3, 9, 1, 7, 2, 8, 6, 5, 4])
             {
                 ProposalTimes times = new(1, (minute * 60 * Second) - took, 0, minute * 60 * Second);
-                list.TryTake(new ObservedWrite { Known = new(), Origin = default, Times = times });
+                list.TryTake(
+                    new ObservedWrite
+                    {
+                        Known = new(),
+                        Origin = default,
+                        Times = times,
+                    }
+                );
             }
         }
 
