@@ -11,6 +11,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Records;
 using Loom.Store.Replica;
+using Loom.Store.Tracing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -75,6 +76,7 @@ internal static class LoomStoreFactory
                 metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
             )
             {
+                Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
             };
             replica.Backups = ScheduledBackups.Start(replica);

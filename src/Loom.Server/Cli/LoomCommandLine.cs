@@ -101,6 +101,7 @@ internal static class LoomCommandLine
                     StatusCommand.Create(common),
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),
+                    WhyCommand.Create(common),
                     AutopilotCommand.Create(common),
                     EventsCommand.Create(common),
                     AuditCommand.Create(common, context),

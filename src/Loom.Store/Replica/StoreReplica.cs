@@ -6,6 +6,7 @@ using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.State;
+using Loom.Store.Tracing;
 using Loom.Store.Watch;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -64,6 +65,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         );
         metrics?.Observe(() => Status);
     }
+
+    /// <summary>Told of writes, and closed with the replica; null: there are no reports.</summary>
+    public WriteObserver? Observer { get; init; }
 
     /// <summary>The state.</summary>
     public LoomStateMachine Machine { get; }
@@ -150,6 +154,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             await Events.DisposeAsync().ConfigureAwait(false);
         }
 
+        Observer?.Dispose();
         await trimming.DisposeAsync().ConfigureAwait(false);
         await watches.DisposeAsync().ConfigureAwait(false);
         await duties.DisposeAsync().ConfigureAwait(false);
