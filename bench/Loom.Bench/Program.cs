@@ -90,6 +90,14 @@ internal static class Program
                 new Option<int>("--trials") { DefaultValueFactory = _ => 3 },
                 (trials, o, r, token) => MembersRun.RunAsync(trials, r, Output(o, "members"), commandLine, token)
             ),
+            Simple(
+                "doctor",
+                "time of loom doctor on three members, healthy and with one frozen",
+                output,
+                root,
+                new Option<int>("--trials") { DefaultValueFactory = _ => 5 },
+                (trials, o, r, token) => DoctorRun.RunAsync(trials, r, Output(o, "doctor"), commandLine, token)
+            ),
             Rolling(commandLine, output, root),
             Simple(
                 "tolerance",

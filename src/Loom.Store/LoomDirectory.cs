@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Raft;
+using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Records;
 
@@ -44,6 +45,32 @@ public static class LoomDirectory
         {
             throw Faults.Translate(fault, isWrite: false, CancellationToken.None);
         }
+    }
+
+    /// <summary>
+    /// The events that the member of a directory has kept, the oldest first: 1,000 at most. Damaged ones are left out.
+    /// Their member and datacenter are empty. It also works while the member runs.
+    /// </summary>
+    /// <exception cref="IOException">The directory has no file of events, or the file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not read the file.</exception>
+    public static IReadOnlyList<LoomEvent> ReadEvents(string path)
+    {
+        using JournalFile file = new(path);
+        return
+        [
+            .. file.Peek()
+                .OfType<KeptEvent>()
+                .OrderBy(kept => kept.Number)
+                .Select(kept => new LoomEvent(
+                    kept.Time,
+                    "",
+                    "",
+                    kept.Level,
+                    kept.Id.Id,
+                    kept.Id.Name ?? "",
+                    kept.Text
+                )),
+        ];
     }
 
     /// <summary>Why no member would start from it; null: it would, from what <paramref name="start"/> says.</summary>

@@ -65,7 +65,7 @@ internal static class LoomStoreFactory
             }
 
             WarnAtStart(copy, node);
-            return new StoreReplica(
+            StoreReplica replica = new(
                 node,
                 machine,
                 copy,
@@ -75,6 +75,8 @@ internal static class LoomStoreFactory
             {
                 Events = events,
             };
+            replica.AnswerDoctor();
+            return replica;
         }
         catch (Exception exception)
         {

@@ -106,6 +106,16 @@ internal sealed partial class ChildProcess : IDisposable
         }
     }
 
+    /// <summary>SIGSTOP, or SIGCONT.</summary>
+    public void Freeze(bool isFrozen)
+    {
+        int signal = isFrozen ? 19 : 18;
+        if (SendSignal(process.Id, signal) != 0)
+        {
+            throw new InvalidOperationException($"kill({process.Id}, {signal}) failed");
+        }
+    }
+
     /// <summary>SIGTERM, and the time until the process has ended.</summary>
     public async Task<TimeSpan> TerminateAsync(CancellationToken token)
     {

@@ -49,6 +49,8 @@ internal static class ApiServices
         services.AddSingleton<ElectionService>();
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
+        services.AddSingleton<ExaminationService>();
+        services.AddSingleton(provider => new PortAnswers(store(), provider.GetRequiredService<NodeMetrics>()));
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<ClusterStatusService>();
@@ -73,6 +75,7 @@ internal static class ApiServices
         routes.MapGrpcService<ElectionService>();
         routes.MapGrpcService<MaintenanceService>();
         routes.MapGrpcService<ClusterService>();
+        routes.MapGrpcService<ExaminationService>();
         routes.MapGrpcService<AuthService>();
         routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<ClusterStatusService>();

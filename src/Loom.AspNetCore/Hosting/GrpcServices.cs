@@ -20,6 +20,7 @@ internal static class GrpcServices
         Wire.Election.Descriptor,
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
+        Protos.Examination.Descriptor,
         Wire.Auth.Descriptor,
         Protos.Events.Descriptor,
         Protos.Cluster.Descriptor,

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Loom.Server.Hosting;
 using Loom.Store;
@@ -29,6 +30,10 @@ internal sealed class ClientEndpoint(string name, string? storeName) : IRouteCon
         configured is { ListenOptions.IPEndPoint: { } bound } endpoint
             ? $"{(endpoint.IsHttps ? "https" : "http")}://{bound}"
             : null;
+
+    /// <summary>What it shows to clients. Null: it speaks cleartext, or the application chooses for each connection.</summary>
+    public X509Certificate2? Certificate =>
+        configured is { IsHttps: true } endpoint ? endpoint.HttpsOptions.ServerCertificate : null;
 
     /// <summary>Other machines reach it, and need no certificate.</summary>
     public bool TakesStrangers =>

@@ -1,4 +1,5 @@
 using Loom.Server.Errors;
+using Loom.Shared;
 using Loom.Store;
 using Microsoft.AspNetCore.Authorization;
 
@@ -18,6 +19,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
             .ApplicationStarted.Register(() =>
             {
                 api.Start();
+                api.AnswerDoctor(Facts);
                 started.SetResult();
             });
         return base.StartAsync(cancellationToken);
@@ -45,6 +47,15 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
             // The host stops before its cluster is ready.
         }
     }
+
+    private PortFacts Facts() =>
+        new()
+        {
+            OpenUrls = endpoint is { TakesStrangers: true, BoundUrl: { } url } && HasOpenRoute() ? [url] : [],
+            Certificates = endpoint.Certificate is { } shown
+                ? [CertificateFacts.Of("client certificate", "", shown)]
+                : [],
+        };
 
     /// <summary>
     /// Whether a route of the store is mapped that asks nothing of its callers. A fallback policy does not count: a route

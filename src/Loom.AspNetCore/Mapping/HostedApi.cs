@@ -4,6 +4,7 @@ using Loom.Server.Etcd.Gateway;
 using Loom.Server.Health;
 using Loom.Server.Hosting;
 using Loom.Server.Metrics;
+using Loom.Shared;
 using Loom.Store;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing.Patterns;
@@ -70,6 +71,9 @@ internal sealed class HostedApi : IAsyncDisposable
         services.GetRequiredService<NodeAddresses>().Bound = endpoint.BoundUrl is { } url ? [url] : [];
         services.GetRequiredService<NodeMetrics>().Start();
     }
+
+    /// <summary>The store is open.</summary>
+    public void AnswerDoctor(Func<PortFacts> facts) => services.GetRequiredService<PortAnswers>().Start(facts);
 
     public ValueTask DisposeAsync() => services.DisposeAsync();
 

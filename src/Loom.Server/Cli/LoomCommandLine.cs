@@ -86,6 +86,8 @@ internal static class LoomCommandLine
                     TxnCommand.Create(common),
                     JobCommands.Create(common),
                     StatusCommand.Create(common),
+                    Doctor.DoctorCommand.Create(common),
+                    BugReport.DebugCommand.Create(common),
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),
                     AutopilotCommand.Create(common),

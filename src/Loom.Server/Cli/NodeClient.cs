@@ -73,6 +73,9 @@ internal sealed class NodeClient : IDisposable
         return parts;
     }
 
+    /// <summary>A client of the same user for one endpoint, with its own time for a call. The caller disposes of it.</summary>
+    public NodeClient Only(string endpoint, TimeSpan limit) => new([endpoint], Tls, login, limit, cancellationToken);
+
     /// <summary>The invoker with the token of the calls so far, for a member that is asked by itself.</summary>
     public CallInvoker Sign(CallInvoker invoker) => login?.Sign(invoker) ?? invoker;
 

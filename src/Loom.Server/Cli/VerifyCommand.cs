@@ -61,7 +61,7 @@ internal static class VerifyCommand
         return report is { WouldStart: true, Damage.Count: 0 } ? ExitCode.Ok : ExitCode.Failure;
     }
 
-    private static void Write(DataWriter data, LoomDirectoryReport report)
+    internal static void Write(DataWriter data, LoomDirectoryReport report)
     {
         RaftDirectoryReport raft = report.Raft;
         data.Fact("directory", report.Path);
@@ -99,7 +99,7 @@ internal static class VerifyCommand
         data.Fact("starts", (report.WouldStart ? "yes: " : "no: ") + report.Start);
     }
 
-    private static void Write(Utf8JsonWriter json, LoomDirectoryReport report)
+    internal static void Write(Utf8JsonWriter json, LoomDirectoryReport report)
     {
         RaftDirectoryReport raft = report.Raft;
         json.WriteString("directory", report.Path);

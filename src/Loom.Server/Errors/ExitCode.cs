@@ -11,6 +11,7 @@ internal static class ExitCode
     public const int NoQuorum = 5;
     public const int Unreachable = 6;
     public const int OutcomeUnknown = 7;
+    public const int Warning = 8;
     public const int Unhealthy = 9;
     public const int Interrupted = 130;
 }

@@ -1,4 +1,4 @@
-using Loom.Server.Metrics;
+using Loom.Shared;
 
 namespace Loom.Server.Hosting;
 

@@ -4,7 +4,6 @@ using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Server.Etcd;
-using Loom.Server.Metrics;
 using Loom.Shared;
 using Loom.Store;
 using Microsoft.Extensions.Hosting.Systemd;

@@ -134,6 +134,7 @@ internal sealed class NodeServer : IAsyncDisposable
                 settings.EnableGateway ? new JsonGateway(settings.Limits, room) : null
             );
             application.Services.GetRequiredService<NodeMetrics>().Start();
+            application.Services.GetRequiredService<PortAnswers>().Start(() => NodePortFacts.Of(settings));
             await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
             return new NodeServer(application);
         }

@@ -34,24 +34,25 @@ internal static class OpenClientPort
     /// <param name="hasUsers">Authentication is enabled.</param>
     public static string? Warning(IReadOnlyList<string> urls, TlsOptions? tls, bool hasUsers)
     {
-        string[] open = hasUsers
-            ? []
-            :
-            [
-                .. urls.Where(url =>
-                    !IsLocal(new Uri(url))
-                    && !(
-                        url.StartsWith("https:", StringComparison.Ordinal)
-                        && tls is not null
-                        && TlsCheck.AsksForCertificate(tls)
-                    )
-                ),
-            ];
+        string[] open = hasUsers ? [] : OpenUrls(urls, tls);
         return open.Length == 0
             ? null
             : $"any program that reaches {string.Join(" or ", open)} can read and change all keys. Add users (etcdctl user add root, then etcdctl auth enable), "
                 + "or ask for certificates (https:// with --cert-file, --key-file, --client-cert-auth and --trusted-ca-file), or listen on 127.0.0.1 only";
     }
+
+    /// <summary>Those that other machines reach without a certificate.</summary>
+    public static string[] OpenUrls(IReadOnlyList<string> urls, TlsOptions? tls) =>
+        [
+            .. urls.Where(url =>
+                !IsLocal(new Uri(url))
+                && !(
+                    url.StartsWith("https:", StringComparison.Ordinal)
+                    && tls is not null
+                    && TlsCheck.AsksForCertificate(tls)
+                )
+            ),
+        ];
 
     private static bool IsLocal(Uri url) =>
         url.Host == "localhost" || IPAddress.IsLoopback(IPAddress.Parse(url.Host.Trim('[', ']')));

@@ -13,10 +13,16 @@ internal sealed class JournalFile(string dataDirectory) : IDisposable
     private readonly string folder = Path.GetFullPath(Path.Combine(dataDirectory, "events"));
     private SafeFileHandle? file;
 
-    public KeptEvent?[] Read()
+    public KeptEvent?[] Read() => Read(Open());
+
+    /// <summary>Creates and changes nothing, so it is for a directory that this process does not hold.</summary>
+    public KeptEvent?[] Peek()
     {
-        byte[] bytes = new byte[Math.Min(RandomAccess.GetLength(Open()), EventJournal.Slots * KeptEvent.SlotBytes)];
-        return KeptEvent.ReadAll(bytes.AsSpan(0, RandomAccess.Read(Open(), bytes, 0)));
+        using SafeFileHandle other = File.OpenHandle(
+            Path.Combine(folder, "journal"),
+            share: FileShare.ReadWrite | FileShare.Delete
+        );
+        return Read(other);
     }
 
     public void Write(int slot, KeptEvent kept)
@@ -27,6 +33,12 @@ internal sealed class JournalFile(string dataDirectory) : IDisposable
     }
 
     public void Dispose() => file?.Dispose();
+
+    private static KeptEvent?[] Read(SafeFileHandle from)
+    {
+        byte[] bytes = new byte[Math.Min(RandomAccess.GetLength(from), EventJournal.Slots * KeptEvent.SlotBytes)];
+        return KeptEvent.ReadAll(bytes.AsSpan(0, RandomAccess.Read(from, bytes, 0)));
+    }
 
     private SafeFileHandle Open()
     {

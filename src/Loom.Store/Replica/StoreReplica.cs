@@ -3,6 +3,7 @@ using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
 using Loom.Store.Events;
+using Loom.Store.Examination;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.State;
@@ -25,6 +26,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
     private readonly TimeProvider time;
+    private SelfExamination? examination;
     private int disposed;
     private volatile bool isClosed;
 
@@ -120,6 +122,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Closing has ended.</summary>
     public bool IsClosed => isClosed;
 
+    /// <summary>From now on this member examines itself when it is asked. For a replica on a disk.</summary>
+    public void AnswerDoctor() =>
+        examination = new SelfExamination(
+            node,
+            Options,
+            () => Status,
+            () => Machine.IsAwaited ? null : Machine.Current.Auth.State.IsEnabled
+        );
+
     /// <summary>Throws from the moment at which closing begins.</summary>
     public void ThrowIfClosed()
     {
@@ -142,6 +153,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             await Events.DisposeAsync().ConfigureAwait(false);
         }
 
+        examination?.Dispose();
         await trimming.DisposeAsync().ConfigureAwait(false);
         await watches.DisposeAsync().ConfigureAwait(false);
         await duties.DisposeAsync().ConfigureAwait(false);

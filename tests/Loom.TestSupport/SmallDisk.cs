@@ -1,8 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
-using Loom.TestSupport;
 
-namespace Loom.Scenarios.Processes;
+namespace Loom.TestSupport;
 
 /// <summary>
 /// A file system of its own, small enough to be filled: ext4 in a file, as on a real disk. Needs root and mount;
@@ -64,6 +63,25 @@ internal sealed class SmallDisk : IDisposable
             }
         }
     }
+
+    /// <summary>Takes all space but so much, at once.</summary>
+    public void Leave(int mebibytes)
+    {
+        Free();
+        long taken = new DriveInfo(directory).AvailableFreeSpace - ((long)mebibytes << 20);
+        File.OpenHandle(ballast, FileMode.CreateNew, FileAccess.Write, preallocationSize: taken).Dispose();
+    }
+
+    /// <summary>Every write and flush waits, as on a disk that hangs, until <see cref="Thaw"/>.</summary>
+    public void Freeze()
+    {
+        if (Run("fsfreeze", "--freeze", directory) is { } unfrozen)
+        {
+            TestRun.Lack(unfrozen);
+        }
+    }
+
+    public void Thaw() => Run("fsfreeze", "--unfreeze", directory);
 
     public void Free() => File.Delete(ballast);
 

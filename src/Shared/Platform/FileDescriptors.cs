@@ -1,7 +1,6 @@
 using System.Globalization;
-using Loom.Shared;
 
-namespace Loom.Server.Metrics;
+namespace Loom.Shared;
 
 /// <summary>
 /// The files and sockets that this process has open, and how many it may. Without a free one the runtime ends the

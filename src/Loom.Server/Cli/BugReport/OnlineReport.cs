@@ -1,0 +1,113 @@
+using System.Text;
+using System.Text.Json;
+using Loom.Server.Cli.Doctor;
+using Loom.Server.Errors;
+using Loom.Server.Hosting.Protos;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.BugReport;
+
+/// <summary>What a running cluster says of itself. It needs no quorum.</summary>
+internal static class OnlineReport
+{
+    /// <exception cref="CommandException">No endpoint answers, or the caller is refused.</exception>
+    public static async Task AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
+    {
+        using Consultation consultation = new(session, wait);
+        Observations seen = await consultation.ObserveAsync().ConfigureAwait(false);
+        DoctorReport report = new(seen, Diagnosis.Of(seen));
+        if (report.Exit == ExitCode.Unreachable)
+        {
+            throw new CommandException(
+                ExitCode.Unreachable,
+                $"nothing was collected: {seen.Endpoints[0].Problem}",
+                "name a member that runs with --endpoints, or name stopped data directories: loom debug collect DIR"
+            );
+        }
+
+        archive.Add("doctor.txt", OutputMode.Table, report.Write);
+        archive.Add("doctor.json", OutputMode.Json, report.Write);
+        if (seen.Cluster is not { } cluster)
+        {
+            archive.Miss(
+                "everything about the members",
+                "no endpoint could gather it (see doctor.txt). Stop the members, and run: loom debug collect DIR"
+            );
+            return;
+        }
+
+        CollectResponse? records = await RecordsAsync(archive, consultation).ConfigureAwait(false);
+        foreach (ExaminedMember member in cluster.Members)
+        {
+            Add(archive, member, records);
+        }
+    }
+
+    private static async Task<CollectResponse?> RecordsAsync(ReportArchive archive, Consultation consultation)
+    {
+        try
+        {
+            CollectResponse records = await consultation.CollectAsync().ConfigureAwait(false);
+            archive.Add("events.txt", EventLines.Of(records.Events));
+            if (records.EventsLeftOut > 0)
+            {
+                archive.Miss(Words.Count(records.EventsLeftOut, "older event"), "the archive keeps only the newest");
+            }
+
+            return records;
+        }
+        catch (CommandException failure)
+        {
+            archive.Miss("metrics and events", failure.Message);
+            return null;
+        }
+    }
+
+    private static void Add(ReportArchive archive, ExaminedMember member, CollectResponse? records)
+    {
+        if (member.Facts is not { } facts)
+        {
+            archive.Miss($"status, settings, metrics and events of {member.Name}", member.Problem ?? "no answer");
+            return;
+        }
+
+        string folder = archive.NewFolder("members", member.Name);
+        archive.Add(
+            $"{folder}/version.txt",
+            $"loom {facts.Version}\n{facts.Process.Runtime}\n{facts.Process.System}\n"
+        );
+        archive.Add($"{folder}/status.json", Indented(facts.Status));
+        archive.Add(
+            $"{folder}/settings.txt",
+            Lines("LoomOptions.", facts.Settings) + Lines("--", member.Port?.Settings ?? [])
+        );
+        CollectedMetrics? metrics = records?.Metrics.FirstOrDefault(one => $"{one.MemberId:x}" == member.Id);
+        if (metrics is { Problem: "" })
+        {
+            archive.Add($"{folder}/metrics.txt", metrics.Text.ToStringUtf8());
+        }
+        else if (records is not null)
+        {
+            archive.Miss(
+                $"metrics of {member.Name}",
+                member is { Port: null, ClientUrls.Count: 0 }
+                    ? "it has no client port"
+                    : metrics?.Problem ?? "no answer"
+            );
+        }
+    }
+
+    private static string Lines(string prefix, SortedDictionary<string, string> settings) =>
+        string.Concat(settings.Select(setting => $"{prefix}{setting.Key}\t{setting.Value}\n"));
+
+    private static string Indented(StatusFacts status)
+    {
+        using MemoryStream bytes = new();
+        using (Utf8JsonWriter json = new(bytes, new JsonWriterOptions { Indented = true }))
+        {
+            JsonSerializer.Serialize(json, status, FactsJson.Default.StatusFacts);
+        }
+
+        return Encoding.UTF8.GetString(bytes.ToArray()) + "\n";
+    }
+}

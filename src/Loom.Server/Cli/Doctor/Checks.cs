@@ -1,0 +1,264 @@
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>Every code of the doctor. <c>loom explain</c> and docs/operate/doctor-findings.md show these texts.</summary>
+internal static class Checks
+{
+    // The first field: each of the others adds itself.
+    private static readonly List<Check> Known = [];
+
+    public static readonly Check EndpointDown = Add(
+        "endpoint-down",
+        "An endpoint gives no answer",
+        "The doctor could not ask an address of --endpoints. It is critical when no endpoint answers.",
+        "Check the address, and that the node runs. Name other members too: --endpoints host:port,host:port. On a slow link, raise --wait."
+    );
+
+    public static readonly Check EndpointsDiffer = Add(
+        "endpoints-differ",
+        "The endpoints belong to different clusters",
+        "Clients with this list of endpoints write to several clusters, and each sees only a part of the data.",
+        "Correct the list of endpoints. If a member formed a cluster of its own by mistake, stop it and add it with: loom member add."
+    );
+
+    public static readonly Check NotReady = Add(
+        "not-ready",
+        "A member has no data yet",
+        "The member waits for its cluster to form, or copies data from another member. It is critical when no endpoint has data.",
+        "Start every voter of the list of members, each with the same list and the same cluster token. Check that they reach each other."
+    );
+
+    public static readonly Check NoQuorum = Add(
+        "no-quorum",
+        "The cluster has no quorum",
+        "Too few voters run and reach each other. Writes and linearizable reads fail.",
+        "Start the voters that are down, or repair their connections. If they are lost for good, stop the others and run: loom recover DIR."
+    );
+
+    public static readonly Check NoLeader = Add(
+        "no-leader",
+        "The cluster has no leader",
+        "No member knows a leader, though enough voters seem to run. Writes wait. An election normally takes a second or two.",
+        "Run the doctor again. If the finding stays, mend the findings about links and disks, or raise --election-timeout (LoomOptions.ElectionTimeout)."
+    );
+
+    public static readonly Check MemberDown = Add(
+        "member-down",
+        "A member is down",
+        "No examined member gets an answer from it. It has stopped, is frozen or is cut off. It is critical when no further voter may be lost.",
+        "Start the member, or check its machine and the firewall of its peer port. If it is lost for good, run: loom member remove NAME."
+    );
+
+    public static readonly Check NotExamined = Add(
+        "not-examined",
+        "A member runs, and gave no facts",
+        "Other members hear it, but it did not answer the doctor. It is very busy, far away, of an older version, or cut off from the asked member.",
+        "Run the doctor again with a longer --wait, or add the member's own address to --endpoints. Upgrade a member of an older version."
+    );
+
+    public static readonly Check MemberFailed = Add(
+        "member-failed",
+        "A member has failed",
+        "The member met an error after which it must not go on. It serves nothing more.",
+        "Mend the cause that the member names, and restart it. To check its files first, stop it and run: loom verify DIR."
+    );
+
+    public static readonly Check DataDiffers = Add(
+        "data-differs",
+        "The data of the members differs",
+        "A member's data differs from that of the others. If a majority agrees, the member replaces its data by itself. Otherwise all writes stop.",
+        "Check the member's memory and disk. If writes are refused, follow: loom explain LOOM1024."
+    );
+
+    public static readonly Check MemberLags = Add(
+        "member-lags",
+        "A member is behind",
+        "After a wait, the member still had not applied what another member had. Its local reads are stale. It is a note while the member copies data.",
+        "Run the doctor again. If the member does not catch up, check its disk, its processor and its link to the leader."
+    );
+
+    public static readonly Check LinkCut = Add(
+        "link-cut",
+        "Two members do not reach each other",
+        "Both members run, but they have no connection. If the leader fails, they may be unable to elect a new one.",
+        "Let each of the two reach the peer port of the other. Check firewalls, routes, peer URLs and certificates."
+    );
+
+    public static readonly Check LinkOneWay = Add(
+        "link-one-way",
+        "A link works in one direction only",
+        "One member can connect to the other, but not the other way round. Members need both directions.",
+        "Open the peer port for the direction that fails. Check firewalls, address translation and certificates."
+    );
+
+    public static readonly Check LinkSlow = Add(
+        "link-slow",
+        "A round trip is too long for the election timeout",
+        "The round trip is more than a fifth of the election timeout, so a small delay may start an election. Above half of it, the finding is critical.",
+        "Set --election-timeout (LoomOptions.ElectionTimeout) to ten round trips on every member, or use a faster link."
+    );
+
+    public static readonly Check ClockOffset = Add(
+        "clock-offset",
+        "A clock is wrong",
+        "The clock is more than a second away from most other members. Writes and leases stay safe. Certificates, schedules of jobs and times in logs go wrong.",
+        "Synchronize the clocks of all machines, for example with chrony or systemd-timesyncd."
+    );
+
+    public static readonly Check DiskFull = Add(
+        "disk-full",
+        "A disk is full",
+        "The member is below its limit of free space, or waits for space. Puts fail when too many voters are in this state.",
+        "Free space on the file system of the data directory, or enlarge it. The member then goes on by itself."
+    );
+
+    public static readonly Check DiskLow = Add(
+        "disk-low",
+        "A disk is nearly full",
+        "Less than 512 MiB are left above the member's limit, or less than one more copy of the data. A snapshot needs that copy.",
+        "Free space on the file system of the data directory, or enlarge it."
+    );
+
+    public static readonly Check DiskSlow = Add(
+        "disk-slow",
+        "A disk is slow",
+        "Half of the last flushes of the log took more than 50 ms. Writes wait for flushes. Above half the election timeout, the finding is critical.",
+        "Put the data directory on a local SSD, and move other heavy writers to another disk."
+    );
+
+    public static readonly Check DiskUnreadable = Add(
+        "disk-unreadable",
+        "A file system does not answer",
+        "The member could not learn the free space of its data directory.",
+        "Check that the data directory exists and is mounted. Read the kernel's log for errors of the disk."
+    );
+
+    public static readonly Check DataInMemory = Add(
+        "data-in-memory",
+        "The data directory is in memory",
+        "The data directory is on tmpfs or ramfs. A restart of the machine erases it, so a flush makes no write durable.",
+        "Stop the member, move its data directory to a disk, and set --data-dir (LoomOptions.DataDirectory)."
+    );
+
+    public static readonly Check DataNotLocal = Add(
+        "data-not-local",
+        "The data directory is not on a local disk",
+        "The data is on a network file system, or in a container's own layer. The first may not honor locks and flushes. The second is erased with the container.",
+        "Stop the member, move its data directory to a local disk or a block volume, and set --data-dir (LoomOptions.DataDirectory)."
+    );
+
+    public static readonly Check QuotaReached = Add(
+        "quota-reached",
+        "The quota is reached",
+        "The alarm NOSPACE is active, or the data has the size of the quota. Puts are refused.",
+        "Delete keys and run: etcdctl compaction REVISION. Or raise --quota-backend-bytes (LoomOptions.QuotaBytes) on every member. An alarm that a call raised needs: etcdctl alarm disarm."
+    );
+
+    public static readonly Check QuotaNear = Add(
+        "quota-near",
+        "The quota is nearly reached",
+        "Keys, values and history take 80 percent of the quota or more.",
+        "Compact regularly with --auto-compaction-retention (LoomOptions.AutoCompactionPeriod), or raise --quota-backend-bytes (LoomOptions.QuotaBytes) on every member."
+    );
+
+    public static readonly Check MemoryLow = Add(
+        "memory-low",
+        "A member has little memory",
+        "The process uses 90 percent of the memory that it may use. Or its limit leaves less than 128 MiB beside the memory for records.",
+        "Give the machine or the container more memory, or raise DOTNET_GCHeapHardLimit. An application can also lower LoomOptions.RecordMemoryBytes."
+    );
+
+    public static readonly Check FileLimitLow = Add(
+        "file-limit-low",
+        "A member may open few files",
+        "The process may open fewer than 4096 files and sockets. Each client needs one.",
+        "Raise the limit to 65536 and restart the member. Use LimitNOFILE= in a unit of systemd, or ulimit -n in a shell."
+    );
+
+    public static readonly Check FilesNearLimit = Add(
+        "files-near-limit",
+        "A member has nearly all its files open",
+        "The process uses 80 percent of its file descriptors or more. New clients will be refused.",
+        "Look for clients that leak connections. Or raise the limit and restart the member: LimitNOFILE= in a unit of systemd, ulimit -n in a shell."
+    );
+
+    public static readonly Check CertificateInvalid = Add(
+        "certificate-invalid",
+        "A certificate has expired, or is not valid yet",
+        "Members and clients that check the certificate refuse new connections. Open connections go on, so the fault may show only after a restart.",
+        "Replace the files of the certificate. New connections use them a second later. If the dates look right, check the member's clock."
+    );
+
+    public static readonly Check CertificateExpiring = Add(
+        "certificate-expiring",
+        "A certificate expires soon",
+        "The certificate has less than 30 days left, and less than a quarter of its life.",
+        "Renew the certificate, and replace its files. New connections use them a second later."
+    );
+
+    public static readonly Check CertificateUnusable = Add(
+        "certificate-unusable",
+        "The files of a certificate cannot be used",
+        "The member still uses the certificate that it read before. It would not start with these files.",
+        "Put a certificate and its own key into the files, and let the member's user read them."
+    );
+
+    public static readonly Check ClientPortOpen = Add(
+        "client-port-open",
+        "Any program can read and change all keys",
+        "Other machines reach the client port. Users are not enabled, and the port asks for no certificate.",
+        "Add users: etcdctl user add root, then etcdctl auth enable. Or ask for client certificates, or listen on 127.0.0.1 only."
+    );
+
+    public static readonly Check PeerPortOpen = Add(
+        "peer-port-open",
+        "Any program can pose as a member",
+        "Other machines reach the peer port, and it asks for no certificate. Users and roles do not protect this port.",
+        "Use https peer URLs with --peer-cert-file, --peer-key-file and --peer-trusted-ca-file (LoomOptions.PeerTls). If a firewall admits only the members, add: --ignore peer-port-open."
+    );
+
+    public static readonly Check VersionsDiffer = Add(
+        "versions-differ",
+        "The members run different versions",
+        "This is safe during an upgrade. New features stay off until every member has them.",
+        "Finish the upgrade, one member at a time."
+    );
+
+    public static readonly Check SettingsDiffer = Add(
+        "settings-differ",
+        "A setting differs between members",
+        "The cluster then behaves differently, depending on which member leads or takes a call.",
+        "Give the setting the same value on every member, and restart one member at a time."
+    );
+
+    public static readonly Check DatacenterUnknown = Add(
+        "datacenter-unknown",
+        "A preferred datacenter has no member",
+        "The leader should stand in a datacenter that the cluster does not have. The name is probably mistyped.",
+        "Correct --preferred-datacenters (LoomOptions.PreferredDatacenters) on every member."
+    );
+
+    public static readonly Check TooFewVoters = Add(
+        "too-few-voters",
+        "The cluster survives no failure",
+        "Even with all members well, the loss of one voter stops all writes. It is a note for a cluster of one member.",
+        "Run three voters or more. Add one with: loom member add."
+    );
+
+    public static readonly Check DatacenterFatal = Add(
+        "datacenter-fatal",
+        "The cluster does not survive the loss of a datacenter",
+        "Without the voters of one datacenter, the others have no quorum. It is a note when all members stand in one datacenter.",
+        "Spread the voters over three datacenters. Compare layouts with: loom plan."
+    );
+
+    public static IReadOnlyList<Check> All => Known;
+
+    public static Check? Find(string code) =>
+        Known.Find(check => string.Equals(check.Code, code, StringComparison.OrdinalIgnoreCase));
+
+    private static Check Add(string code, string title, string cause, string fix)
+    {
+        Known.Add(new Check(code, title, cause, fix));
+        return Known[^1];
+    }
+}

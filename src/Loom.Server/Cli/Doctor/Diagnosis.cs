@@ -1,0 +1,70 @@
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>Judges observations. It is a pure function, and so is each rule below it.</summary>
+internal static class Diagnosis
+{
+    /// <summary>The worst first.</summary>
+    public static IReadOnlyList<Finding> Of(Observations seen) =>
+        [
+            .. OfEndpoints(seen)
+                .Concat(seen.Cluster is { } cluster ? OfCluster(cluster) : [])
+                .OrderByDescending(finding => finding.Severity)
+                .ThenBy(finding => finding.Check.Code, StringComparer.Ordinal)
+                .ThenBy(finding => string.Join(',', finding.Members), StringComparer.Ordinal),
+        ];
+
+    private static IEnumerable<Finding> OfCluster(ClusterFacts facts)
+    {
+        ClusterView cluster = new(facts);
+        return
+        [
+            .. MemberRules.Of(cluster),
+            .. PlacementRules.Of(cluster),
+            .. LinkRules.Of(cluster),
+            .. SamenessRules.Of(cluster),
+            .. SpaceRules.Of(cluster),
+            .. cluster.Examined.SelectMany(LimitRules.Of),
+            .. cluster.Examined.SelectMany(SecurityRules.Of),
+        ];
+    }
+
+    private static IEnumerable<Finding> OfEndpoints(Observations seen)
+    {
+        bool isBlind = seen.Cluster is null;
+        foreach (EndpointFacts endpoint in seen.Endpoints)
+        {
+            string said = Words.Sentence(endpoint.Problem);
+            if (endpoint.State == EndpointState.Down)
+            {
+                yield return Checks.EndpointDown.CriticalIf(isBlind, said);
+            }
+            else if (endpoint.State == EndpointState.HasNoData)
+            {
+                yield return Checks.NotReady.CriticalIf(
+                    isBlind,
+                    $"The member at {endpoint.Address} has no data yet{(said.Length > 0 ? ": " + said : ".")}"
+                );
+            }
+            else if (endpoint.State == EndpointState.CannotLogIn && isBlind)
+            {
+                yield return Checks.NoQuorum.Critical(
+                    $"The member at {endpoint.Address} has no quorum, and a login with a password needs one. A client certificate of root needs none."
+                );
+            }
+        }
+
+        string[] clusters =
+        [
+            .. seen
+                .Endpoints.Where(endpoint => endpoint.ClusterId is not null)
+                .GroupBy(endpoint => endpoint.ClusterId)
+                .Select(same => $"Cluster {same.Key} answers at {Words.List(same.Select(one => one.Address))}."),
+        ];
+        if (clusters.Length > 1)
+        {
+            yield return Checks.EndpointsDiffer.Critical(string.Join(' ', clusters));
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System.CommandLine;
+using Loom.Server.Errors;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary><c>loom doctor</c>: examines all members, and says what is wrong and how to mend it.</summary>
+internal static class DoctorCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Option<string> wait = WaitOption(DoctorQuestions.UsualWait);
+        Option<string[]> ignore = new("--ignore")
+        {
+            HelpName = "code,...",
+            Description = "findings to leave out, also of the exit code (loom explain lists the codes)",
+        };
+        Command command = new(
+            "doctor",
+            "Examine disks, clocks, links, limits and certificates of all members; exit code 8 for a warning, 9 for a critical finding"
+        );
+        command.Options.Add(wait);
+        command.Options.Add(ignore);
+        common.SetAction(command, async (parsed, session) =>
+        {
+            Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
+            using Consultation consultation = new(session, ReadWait(parsed.GetValue(wait)!));
+            Observations seen = await consultation.ObserveAsync().ConfigureAwait(false);
+            DoctorReport report = new(seen, [.. Diagnosis.Of(seen).Where(found => !ignored.Contains(found.Check))]);
+            report.Write(session.Data);
+            return report.Exit;
+        });
+        return command;
+    }
+
+    public static Option<string> WaitOption(TimeSpan usual) =>
+        new("--wait")
+        {
+            HelpName = "duration",
+            DefaultValueFactory = _ => GoDuration.Write(usual),
+            Description = "how long an endpoint or a member may take to answer, 100ms to 15s",
+        };
+
+    public static TimeSpan ReadWait(string text) =>
+        GoDuration.Parse(text) is { } wait
+        && wait >= DoctorQuestions.ShortestWait
+        && wait <= DoctorQuestions.LongestWait
+            ? wait
+            : throw new CommandException(
+                ExitCode.Usage,
+                $"--wait is '{text}'",
+                "write a duration from 100ms to 15s, such as 5s"
+            );
+
+    private static Check[] Ignored(string[] lists) =>
+        [
+            .. lists
+                .SelectMany(list =>
+                    list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                )
+                .Select(code => Checks.Find(code) ?? throw Unknown(code)),
+        ];
+
+    private static CommandException Unknown(string code) =>
+        new(
+            ExitCode.Usage,
+            $"the doctor has no code '{code}'",
+            Spelling.Nearest(code, Checks.All.Select(check => check.Code)) is { } near
+                ? $"did you mean {near}?"
+                : "loom explain lists the codes"
+        );
+}

@@ -1,0 +1,43 @@
+using Loom.Server.Hosting;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>The limits of a member's process: memory and file descriptors.</summary>
+internal static class LimitRules
+{
+    /// <summary>For the runtime, the index of keys, the log's buffers and the calls under way.</summary>
+    private const long OtherMemoryBytes = 128L << 20;
+
+    public static IEnumerable<Finding> Of(Examined one)
+    {
+        ProcessFacts process = one.Facts.Process;
+        long memory = process.MemoryLimitBytes;
+        if (
+            memory > 0
+            && (process.ResidentBytes >= 0.9 * memory || memory < process.RecordMemoryBytes + OtherMemoryBytes)
+        )
+        {
+            yield return Checks.MemoryLow.Warning(
+                $"{one.Name} may use {Words.Size(memory)} of memory, and uses {Words.Size(process.ResidentBytes)}. Its records may take {Words.Size(process.RecordMemoryBytes)}.",
+                one.Name
+            );
+        }
+
+        if (process.FileLimit < ConnectionBudget.Comfortable)
+        {
+            yield return Checks.FileLimitLow.Warning(
+                $"{one.Name} may open {process.FileLimit} files and sockets.",
+                one.Name
+            );
+        }
+
+        if (process.OpenFiles >= 0.8 * process.FileLimit)
+        {
+            yield return Checks.FilesNearLimit.Warning(
+                $"{one.Name} has {process.OpenFiles} of {process.FileLimit} files and sockets open.",
+                one.Name
+            );
+        }
+    }
+}

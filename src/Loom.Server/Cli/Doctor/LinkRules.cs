@@ -1,0 +1,98 @@
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>The network between each pair of members, and their clocks.</summary>
+internal static class LinkRules
+{
+    private const double ClockLimitMilliseconds = 1000;
+
+    public static IEnumerable<Finding> Of(ClusterView cluster)
+    {
+        // The links of a member that is down would only repeat that finding.
+        ExaminedMember[] running = [.. cluster.Members.Except(cluster.Down)];
+        IEnumerable<Finding?> pairs =
+            from at in Enumerable.Range(0, running.Length)
+            from other in running.Skip(at + 1)
+            select OfPair(running[at], other);
+        return pairs.Concat(cluster.Examined.Select(Clock)).OfType<Finding>();
+    }
+
+    /// <summary>The median of what the other members' clocks are behind this one's; null: none was measured.</summary>
+    public static double? ClockAhead(MemberFacts facts) =>
+        Median(facts.Links.Select(link => -link.ClockOffsetMilliseconds).OfType<double>());
+
+    private static Finding? OfPair(ExaminedMember one, ExaminedMember other)
+    {
+        Side[] sides = [.. Side.Of(one, other), .. Side.Of(other, one)];
+        if (sides.Length == 0)
+        {
+            return null;
+        }
+
+        if (sides.Any(side => side.Link is { IsConnected: true } or { HasAnswered: true }))
+        {
+            return Speed(sides, one.Name, other.Name);
+        }
+
+        Side[] failing = [.. sides.Where(side => side.Link.Problem is not null)];
+        string why = string.Concat(
+            failing.Select(side =>
+                $" {side.From.Name} cannot connect to {side.To.Name}: {Words.Sentence(side.Link.Problem)}"
+            )
+        );
+        return sides.Length == 2 && failing is [Side only]
+            ? Checks.LinkOneWay.Warning(
+                $"Only the direction from {only.To.Name} to {only.From.Name} works.{why}",
+                one.Name,
+                other.Name
+            )
+            : Checks.LinkCut.Warning($"{one.Name} and {other.Name} do not hear each other.{why}", one.Name, other.Name);
+    }
+
+    private static Finding? Speed(Side[] sides, string one, string other)
+    {
+        // The slower side counts, because something may delay only the connections that one of them dials.
+        double? trip = sides.Max(side => side.Link.RoundTripMilliseconds);
+        double timeout = sides.Min(side => side.From.Facts!.ElectionTimeoutMilliseconds);
+        return trip > timeout / 5
+            ? Checks.LinkSlow.CriticalIf(
+                trip > timeout / 2,
+                $"A round trip between {one} and {other} takes {Words.Time(trip.Value)}. The election timeout is {Words.Time(timeout)}.",
+                one,
+                other
+            )
+            : null;
+    }
+
+    /// <summary>One wrong clock differs from all others, and each right one only from that one.</summary>
+    private static Finding? Clock(Examined one)
+    {
+        LinkFacts[] measured = [.. one.Facts.Links.Where(link => link.ClockOffsetMilliseconds is not null)];
+        double[] far =
+        [
+            .. measured
+                .Where(link =>
+                    Math.Abs(link.ClockOffsetMilliseconds!.Value) - link.ClockErrorMilliseconds > ClockLimitMilliseconds
+                )
+                .Select(link => -link.ClockOffsetMilliseconds!.Value),
+        ];
+        return 2 * far.Length > measured.Length && Median(far) is { } ahead
+            ? Checks.ClockOffset.Warning(
+                $"The clock of {one.Name} is {Words.Time(ahead)} {(ahead > 0 ? "ahead of" : "behind")} {Words.Count(far.Length, "other member")}.",
+                one.Name
+            )
+            : null;
+    }
+
+    /// <summary>Of two in the middle, the one nearer to zero.</summary>
+    private static double? Median(IEnumerable<double> values) =>
+        values.OrderBy(Math.Abs).ToArray() is { Length: > 0 } sorted ? sorted[(sorted.Length - 1) / 2] : null;
+
+    /// <summary>What one examined member says of another member.</summary>
+    private sealed record Side(ExaminedMember From, ExaminedMember To, LinkFacts Link)
+    {
+        public static IEnumerable<Side> Of(ExaminedMember from, ExaminedMember to) =>
+            from.Facts?.Links.Where(link => link.To == to.Id).Select(link => new Side(from, to, link)).Take(1) ?? [];
+    }
+}

@@ -1,0 +1,82 @@
+using Loom.Raft;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>Who runs, who leads, and who is behind.</summary>
+internal static class MemberRules
+{
+    public static IEnumerable<Finding> Of(ClusterView cluster) =>
+        [.. Leader(cluster), .. Absent(cluster), .. cluster.Examined.SelectMany(one => Own(one, cluster))];
+
+    private static IEnumerable<Finding> Leader(ClusterView cluster)
+    {
+        string[] down = [.. cluster.Down.Where(ClusterView.IsVoter).Select(member => member.Name)];
+
+        // Members notice the loss of their quorum only after three election timeouts.
+        if (!FurtherLosses.CanCommit(cluster.Configuration, ClusterView.Ids(cluster.Down)) && down.Length > 0)
+        {
+            yield return Checks.NoQuorum.Critical(
+                $"Without {Words.List(down)}, the voters that are left have no quorum."
+            );
+        }
+        else if (cluster.Examined.Count > 0 && !cluster.Examined.Any(one => one.Facts.Status.HasLeader))
+        {
+            yield return cluster.Examined.All(one => one.Facts.Status.NoQuorum)
+                ? Checks.NoQuorum.Critical("No examined member has heard a leader for three election timeouts.")
+                : Checks.NoLeader.Critical("No examined member knows a leader.");
+        }
+    }
+
+    private static IEnumerable<Finding> Absent(ClusterView cluster)
+    {
+        bool isNextFatal = FurtherLosses.OfVoters(cluster.Configuration, ClusterView.Ids(cluster.Down), []) == 0;
+        foreach (ExaminedMember member in cluster.Members.Where(member => member.Facts is null))
+        {
+            if (!cluster.Down.Contains(member))
+            {
+                yield return Checks.NotExamined.Warning(Words.Sentence(member.Problem), member.Name);
+                continue;
+            }
+
+            bool isCritical = isNextFatal && ClusterView.IsVoter(member);
+            string seen =
+                $"{member.Name} ({member.Role} in {member.Datacenter}) answers no examined member. {Words.Sentence(member.Problem)}";
+            yield return Checks.MemberDown.CriticalIf(
+                isCritical,
+                isCritical ? seen + " No further voter may be lost." : seen,
+                member.Name
+            );
+        }
+    }
+
+    private static IEnumerable<Finding> Own(Examined one, ClusterView cluster)
+    {
+        StatusFacts status = one.Facts.Status;
+        if (status.Failure is { } failure)
+        {
+            yield return Checks.MemberFailed.Critical($"{one.Name} has failed: {Words.Sentence(failure)}", one.Name);
+        }
+
+        if (status.DiffersAt > 0)
+        {
+            yield return Checks.DataDiffers.Critical(
+                $"{one.Name} found at entry {status.DiffersAt} that its data differs from that of others.",
+                one.Name
+            );
+        }
+        else if (one == cluster.Examined.FirstOrDefault(other => other.Facts.Status.Alarms.Contains("CORRUPT")))
+        {
+            yield return Checks.DataDiffers.Critical("The alarm CORRUPT is active, so every write is refused.");
+        }
+
+        long behind = one.Facts.Links.Select(link => link.EntriesBehind).DefaultIfEmpty().Max();
+        if (behind > 0)
+        {
+            string seen = $"{one.Name} is behind by {behind} {(behind == 1 ? "entry" : "entries")} or more.";
+            yield return status.CopiesData || one.Member.Role is "learner" or "joining"
+                ? Checks.MemberLags.Note(seen + " It is copying data.", one.Name)
+                : Checks.MemberLags.Warning(seen, one.Name);
+        }
+    }
+}

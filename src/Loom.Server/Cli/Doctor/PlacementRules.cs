@@ -1,0 +1,49 @@
+using Loom.Raft;
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>What the cluster could lose if all its members were well.</summary>
+internal static class PlacementRules
+{
+    public static IEnumerable<Finding> Of(ClusterView cluster)
+    {
+        string[] places = [.. cluster.Members.Select(member => member.Datacenter).Distinct(StringComparer.Ordinal)];
+        return [.. Losses(cluster, places), .. Preferred(cluster, places)];
+    }
+
+    private static IEnumerable<Finding> Losses(ClusterView cluster, string[] places)
+    {
+        if (FurtherLosses.OfVoters(cluster.Configuration, [], []) == 0)
+        {
+            string seen = FurtherLosses.Sentence(cluster.Configuration, [], noQuorum: false, []);
+            yield return cluster.Members.Count == 1
+                ? Checks.TooFewVoters.Note(seen)
+                : Checks.TooFewVoters.Warning(seen);
+            yield break;
+        }
+
+        foreach (string place in places)
+        {
+            ExaminedMember[] there = [.. cluster.Members.Where(member => member.Datacenter == place)];
+            if (!FurtherLosses.CanCommit(cluster.Configuration, ClusterView.Ids(there)))
+            {
+                string[] voters = [.. there.Where(ClusterView.IsVoter).Select(member => member.Name)];
+                string seen =
+                    $"Datacenter {place} has {voters.Length} of the {cluster.Members.Count(ClusterView.IsVoter)} voters. Its loss stops all writes.";
+                yield return places.Length == 1
+                    ? Checks.DatacenterFatal.Note(seen, voters)
+                    : Checks.DatacenterFatal.Warning(seen, voters);
+            }
+        }
+    }
+
+    private static IEnumerable<Finding> Preferred(ClusterView cluster, string[] places) =>
+        from one in cluster.Examined
+        from preferred in one.Facts.PreferredDatacenters.Except(places, StringComparer.Ordinal)
+        group one.Name by preferred into unknown
+        select Checks.DatacenterUnknown.Warning(
+            $"The leader should stand in {unknown.Key}. The members are in {Words.List(places)}.",
+            [.. unknown]
+        );
+}

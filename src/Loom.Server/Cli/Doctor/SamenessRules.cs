@@ -1,0 +1,79 @@
+using Loom.Store;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>What should be the same on all members: the version, and some settings.</summary>
+internal static class SamenessRules
+{
+    /// <summary>Settings that suit a machine, such as its memory, may differ.</summary>
+    private static readonly (string Option, string Flag)[] Shared =
+    [
+        (nameof(LoomOptions.HeartbeatInterval), "--heartbeat-interval"),
+        (nameof(LoomOptions.ElectionTimeout), "--election-timeout"),
+        (nameof(LoomOptions.QuotaBytes), "--quota-backend-bytes"),
+        (nameof(LoomOptions.MaxTransactionOperations), "--max-txn-ops"),
+        (nameof(LoomOptions.AutopilotPatience), "--autopilot-patience"),
+        (nameof(LoomOptions.PreferredDatacenters), "--preferred-datacenters"),
+        (nameof(LoomOptions.AutoCompactionPeriod), "--auto-compaction-retention"),
+        (nameof(LoomOptions.AutoCompactionRevisions), "--auto-compaction-retention"),
+        (nameof(LoomOptions.AuthTokenTimeToLive), "--auth-token-ttl"),
+    ];
+
+    public static IEnumerable<Finding> Of(ClusterView cluster) => [.. Versions(cluster), .. Settings(cluster)];
+
+    private static IEnumerable<Finding> Versions(ClusterView cluster)
+    {
+        // A member that is too old to be examined shows its age only by its protocol.
+        string? differing = Differing(cluster.Examined.Select(one => (one.Name, (string?)one.Facts.Version)))
+            ?? Differing(
+                cluster.Members.Select(member =>
+                    (
+                        member.Name,
+                        cluster.Examined.Max(one => one.LinkTo(member)?.ProtocolVersion) is > 0 and int version
+                            ? $"protocol {version}"
+                            : null
+                    )
+                )
+            );
+        return differing is null ? [] : [Checks.VersionsDiffer.Warning($"The members run {differing}.")];
+    }
+
+    private static IEnumerable<Finding> Settings(ClusterView cluster)
+    {
+        foreach ((string option, string flag) in Shared)
+        {
+            if (
+                Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(option)))) is
+                { } values
+            )
+            {
+                yield return Checks.SettingsDiffer.Warning($"{flag} (LoomOptions.{option}) is {values}.");
+            }
+        }
+
+        // A node adds room for its own encoding to this option. So only the flags of nodes can be compared.
+        if (
+            Differing(
+                cluster.Members.Select(one => (one.Name, one.Port?.Settings.GetValueOrDefault("max-request-bytes")))
+            ) is
+            { } sizes
+        )
+        {
+            yield return Checks.SettingsDiffer.Warning($"--max-request-bytes is {sizes}.");
+        }
+    }
+
+    /// <summary>Such as "1 s on a, b; 2 s on c". Null: all values that are known are equal.</summary>
+    private static string? Differing(IEnumerable<(string Member, string? Value)> values)
+    {
+        string[] groups =
+        [
+            .. values
+                .Where(one => one.Value is not null)
+                .GroupBy(one => one.Value, one => one.Member)
+                .OrderByDescending(same => same.Count())
+                .Select(same => $"{(same.Key is "" ? "empty" : same.Key)} on {Words.List(same)}"),
+        ];
+        return groups.Length > 1 ? string.Join("; ", groups) : null;
+    }
+}

@@ -1,0 +1,68 @@
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>A member's certificates, and ports that take any caller.</summary>
+internal static class SecurityRules
+{
+    private static readonly TimeSpan Notice = TimeSpan.FromDays(30);
+
+    public static IEnumerable<Finding> Of(Examined one) =>
+        CertificatesOf(one.Member).Select(certificate => Judge(one, certificate)).OfType<Finding>().Concat(Ports(one));
+
+    public static IEnumerable<CertificateFacts> CertificatesOf(ExaminedMember member) =>
+        [.. member.Facts?.Certificates ?? [], .. member.Port?.Certificates ?? []];
+
+    private static Finding? Judge(Examined one, CertificateFacts certificate)
+    {
+        if (certificate.Problem is { } problem)
+        {
+            return Checks.CertificateUnusable.Warning(
+                $"The {certificate.Use} of {one.Name} cannot be read again: {Words.Sentence(problem)}",
+                one.Name
+            );
+        }
+
+        string file = certificate.File.Length > 0 ? $" in {certificate.File}" : "";
+        string which = $"The {certificate.Use} of {one.Name} ({certificate.Subject}{file})";
+        TimeSpan left = certificate.NotAfter - one.Facts.Time;
+
+        // A certificate that lives a day is renewed by a program, usually after two thirds of its life.
+        bool isLate = left < Notice && left < (certificate.NotAfter - certificate.NotBefore) / 4;
+        return left < TimeSpan.Zero
+                ? Checks.CertificateInvalid.Critical(
+                    $"{which} expired at {Words.Date(certificate.NotAfter)}.",
+                    one.Name
+                )
+            : one.Facts.Time < certificate.NotBefore
+                ? Checks.CertificateInvalid.Critical(
+                    $"{which} is not valid before {Words.Date(certificate.NotBefore)}.",
+                    one.Name
+                )
+            : isLate
+                ? Checks.CertificateExpiring.Warning(
+                    $"{which} expires in {Words.Time(left.TotalMilliseconds)}, at {Words.Date(certificate.NotAfter)}.",
+                    one.Name
+                )
+            : null;
+    }
+
+    private static IEnumerable<Finding> Ports(Examined one)
+    {
+        if (one.Facts.Status.UsersEnabled == false && one.Member.Port is { OpenUrls.Count: > 0 } port)
+        {
+            yield return Checks.ClientPortOpen.Warning(
+                $"{one.Name} serves any caller at {Words.List(port.OpenUrls)}. Users are not enabled.",
+                one.Name
+            );
+        }
+
+        if (one.Facts.OpenPeerUrls.Count > 0)
+        {
+            yield return Checks.PeerPortOpen.Warning(
+                $"{one.Name} takes any caller for a member at {Words.List(one.Facts.OpenPeerUrls)}.",
+                one.Name
+            );
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using Loom.Shared;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>Disks and the quota.</summary>
+internal static class SpaceRules
+{
+    private const long ComfortableBytes = 512L << 20;
+    private const double SlowFlushMilliseconds = 50;
+
+    /// <summary>The few flushes of a start say little, and all members of a test start at once.</summary>
+    private const int FewestFlushes = 10;
+
+    private static readonly string[] InMemory = ["tmpfs", "ramfs", "devtmpfs"];
+    private static readonly string[] NotLocal =
+    [
+        "overlay",
+        "overlayfs",
+        "aufs",
+        "nfs",
+        "nfs4",
+        "cifs",
+        "smb2",
+        "smb3",
+        "smbfs",
+        "9p",
+        "v9fs",
+        "fuse.sshfs",
+        "fuse.s3fs",
+        "fuse.gcsfuse",
+        "fuse.glusterfs",
+        "fuse.fuse-overlayfs",
+    ];
+
+    public static IEnumerable<Finding> Of(ClusterView cluster) =>
+        cluster
+            .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one)])
+            .Append(Quota(cluster))
+            .OfType<Finding>();
+
+    private static Finding? Space(Examined one)
+    {
+        StatusFacts status = one.Facts.Status;
+        if (status.Pause is { } pause)
+        {
+            return Checks.DiskFull.Critical($"{one.Name} waits for space: {Words.Sentence(pause)}", one.Name);
+        }
+
+        if (one.Facts.Disk is not { } disk)
+        {
+            return Checks.DiskUnreadable.Warning($"On {one.Name}, {Words.Sentence(one.Facts.DiskProblem)}", one.Name);
+        }
+
+        string seen =
+            $"{one.Name} has {Words.Size(disk.FreeBytes)} free in {disk.Directory}, and {Words.Size(status.SizeInUseBytes)} of data. Its limit is {Words.Size(disk.MinFreeBytes)} free.";
+        return disk.FreeBytes < disk.MinFreeBytes || status.OwnAlarms.Contains("LOWDISK")
+                ? Checks.DiskFull.Critical(seen, one.Name)
+            : disk.FreeBytes - disk.MinFreeBytes < Math.Max(ComfortableBytes, status.SizeInUseBytes)
+                ? Checks.DiskLow.Warning(seen, one.Name)
+            : null;
+    }
+
+    private static Finding? Kind(Examined one)
+    {
+        if (one.Facts.Disk is not { } disk)
+        {
+            return null;
+        }
+
+        string seen = $"{one.Name} keeps its data in {disk.Directory}, which is on {disk.FileSystem}.";
+        return InMemory.Contains(disk.FileSystem) ? Checks.DataInMemory.Warning(seen, one.Name)
+            : NotLocal.Contains(disk.FileSystem) ? Checks.DataNotLocal.Warning(seen, one.Name)
+            : null;
+    }
+
+    private static Finding? Speed(Examined one) =>
+        one.Facts is { Flushes: >= FewestFlushes, FlushMilliseconds: > SlowFlushMilliseconds } facts
+            ? Checks.DiskSlow.CriticalIf(
+                facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds / 2,
+                $"On {one.Name}, half of the last {facts.Flushes} flushes took {Words.Time(facts.FlushMilliseconds)} or more.",
+                one.Name
+            )
+            : null;
+
+    /// <summary>One finding for the cluster: the smallest quota counts for all.</summary>
+    private static Finding? Quota(ClusterView cluster)
+    {
+        Examined? fullest = cluster
+            .Examined.Where(one => one.Facts.Status.QuotaBytes > 0)
+            .MaxBy(one => Share(one.Facts.Status));
+        double share = fullest is null ? 0 : Share(fullest.Facts.Status);
+        string seen = fullest is null
+            ? ""
+            : $"The data takes {Words.Size(fullest.Facts.Status.SizeInUseBytes)}, and the quota of {fullest.Name} is {Words.Size(fullest.Facts.Status.QuotaBytes)}.";
+        return cluster.Examined.Any(one => one.Facts.Status.Alarms.Contains("NOSPACE"))
+                ? Checks.QuotaReached.Critical($"The alarm NOSPACE is active. {seen}".TrimEnd())
+            : share >= 1 ? Checks.QuotaReached.Critical(seen)
+            : share >= 0.8 ? Checks.QuotaNear.Warning(seen)
+            : null;
+    }
+
+    private static double Share(StatusFacts status) => (double)status.SizeInUseBytes / status.QuotaBytes;
+}

@@ -1,0 +1,67 @@
+using System.Text.Json;
+using Loom.Server.Tests.Cli;
+using Loom.Shared;
+
+namespace Loom.Server.Tests.Doctor;
+
+/// <summary>One run of <c>loom doctor -o json</c>.</summary>
+/// <param name="Run">Its exit code and output.</param>
+/// <param name="Findings">Each as its code and the names of its members: "link-cut south,west".</param>
+/// <param name="Facts">Null: it got none.</param>
+internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterFacts? Facts)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    /// <summary>What a healthy cluster may show on a machine that is small, full or in a container.</summary>
+    public static string[] OfThisMachine { get; } =
+    ["disk-slow", "disk-low", "data-not-local", "data-in-memory", "memory-low", "file-limit-low"];
+
+    public int Examined => Facts?.Members.Count(member => member.Facts is not null) ?? 0;
+
+    public bool IsWell(int members) =>
+        Examined == members && Findings.All(finding => OfThisMachine.Contains(finding.Split(' ')[0]));
+
+    public bool Names(params string[] findings) => findings.All(Findings.Contains);
+
+    public static async Task<DoctorRun> OfAsync(params string[] arguments) =>
+        Read(await CommandRun.OfAsync(["doctor", "-o", "json", .. arguments]));
+
+    public static DoctorRun Read(CommandRun run)
+    {
+        if (run.Output.Length == 0)
+        {
+            return new DoctorRun(run, [], null);
+        }
+
+        JsonElement json = JsonElement.Parse(run.Output);
+        return new DoctorRun(
+            run,
+            [.. json.GetProperty("findings").EnumerateArray().Select(Line)],
+            json.GetProperty("facts").Deserialize(FactsJson.Default.ClusterFacts)
+        );
+    }
+
+    /// <summary>A busy machine may spoil a run, so the doctor is asked until its answer is good.</summary>
+    public static async Task<DoctorRun> UntilAsync(Func<DoctorRun, bool> isGood, params string[] arguments)
+    {
+        DateTime until = DateTime.UtcNow + Patience;
+        for (int tries = 0; ; tries++)
+        {
+            // The usual wait first: a frozen member takes all of it.
+            DoctorRun run = await OfAsync([.. arguments, "--wait", tries < 5 ? "2s" : "8s"]);
+            if (isGood(run))
+            {
+                return run;
+            }
+
+            Assert.That(DateTime.UtcNow, Is.LessThan(until), $"{string.Join("; ", run.Findings)}\n{run.Run}");
+            await Task.Delay(300);
+        }
+    }
+
+    private static string Line(JsonElement finding)
+    {
+        IEnumerable<string?> members = finding.GetProperty("members").EnumerateArray().Select(name => name.GetString());
+        return $"{finding.GetProperty("code")} {string.Join(',', members.Order(StringComparer.Ordinal))}".TrimEnd();
+    }
+}

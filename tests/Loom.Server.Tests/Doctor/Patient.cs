@@ -1,0 +1,144 @@
+using Loom.Server.Cli.Doctor;
+using Loom.Shared;
+
+namespace Loom.Server.Tests.Doctor;
+
+/// <summary>The facts of a healthy cluster, for a test to spoil. Its members are named a, b, c and so on.</summary>
+internal sealed class Patient
+{
+    public const long MiB = 1 << 20;
+
+    public static readonly DateTimeOffset Now = new(2030, 6, 1, 0, 0, 0, TimeSpan.Zero);
+
+    /// <param name="datacenters">One for each voter; none: three voters in three datacenters.</param>
+    public Patient(params string[] datacenters)
+    {
+        string[] places = datacenters.Length > 0 ? datacenters : ["east", "west", "south"];
+        string[] names = [.. places.Select((_, i) => ((char)('a' + i)).ToString())];
+        Cluster = new ClusterFacts
+        {
+            ClusterId = "1",
+            AskedMember = "a",
+            Members = [.. names.Select((name, i) => Healthy(name, places[i], names))],
+        };
+    }
+
+    public ClusterFacts Cluster { get; }
+
+    public Observations Seen => new([new EndpointFacts("a:2379", EndpointState.Answers, "1")], Cluster);
+
+    /// <summary>Each finding as "severity code members".</summary>
+    public string[] Findings => Lines(Seen);
+
+    public MemberFacts this[string name] => Member(name).Facts!;
+
+    public static string[] Lines(Observations seen) =>
+        [
+            .. Diagnosis
+                .Of(seen)
+                .Select(one => $"{one.Severity} {one.Check.Code} {string.Join(',', one.Members.Order())}".TrimEnd()),
+        ];
+
+    public static CertificateFacts Certificate(double daysOld, double daysLeft) =>
+        new()
+        {
+            Use = "peer certificate",
+            NotBefore = Now.AddDays(-daysOld),
+            NotAfter = Now.AddDays(daysLeft),
+        };
+
+    public ExaminedMember Member(string name) => Cluster.Members.Single(member => member.Name == name);
+
+    public LinkFacts Link(string from, string to) => this[from].Links.Single(link => link.To == to);
+
+    public void Everywhere(Action<MemberFacts> change) =>
+        Cluster.Members.Select(member => member.Facts).OfType<MemberFacts>().ToList().ForEach(change);
+
+    public void Disconnect(string from, string to, string? problem = null)
+    {
+        LinkFacts link = Link(from, to);
+        (link.IsConnected, link.HasAnswered, link.Problem) = (false, false, problem);
+        (link.RoundTripMilliseconds, link.ClockOffsetMilliseconds) = (null, null);
+    }
+
+    /// <summary>It gives the asked member no facts. What the others say of it stays.</summary>
+    public void Silence(string name, bool isHeard) =>
+        (Member(name).Facts, Member(name).IsHeard, Member(name).Problem) = (null, isHeard, $"{name} is silent.");
+
+    public void Kill(string name)
+    {
+        Silence(name, isHeard: false);
+        foreach (ExaminedMember other in Cluster.Members.Where(member => member.Facts is not null))
+        {
+            Disconnect(other.Name, name, "refused");
+        }
+    }
+
+    public void MoveClock(string name, double milliseconds, double error = 1)
+    {
+        foreach (LinkFacts link in this[name].Links)
+        {
+            link.ClockOffsetMilliseconds -= milliseconds;
+            Link(link.To, name).ClockOffsetMilliseconds += milliseconds;
+            link.ClockErrorMilliseconds = Link(link.To, name).ClockErrorMilliseconds = error;
+        }
+    }
+
+    // The names are hexadecimal digits, and serve as ids too.
+    private static ExaminedMember Healthy(string name, string datacenter, string[] all) =>
+        new()
+        {
+            Id = name,
+            Name = name,
+            Datacenter = datacenter,
+            Role = "voter",
+            IsHeard = true,
+            Port = new PortFacts { Settings = new() { ["max-request-bytes"] = "1572864" } },
+            Facts = new MemberFacts
+            {
+                Version = "1.0.0",
+                Time = Now,
+                Status = new StatusFacts
+                {
+                    Role = name == "a" ? "leader" : "follower",
+                    HasLeader = true,
+                    UsersEnabled = false,
+                    SizeInUseBytes = 100 * MiB,
+                    QuotaBytes = 2000 * MiB,
+                },
+                Disk = new DiskFacts
+                {
+                    FileSystem = "ext4",
+                    FreeBytes = 50_000 * MiB,
+                    TotalBytes = 5_000_000 * MiB,
+                    MinFreeBytes = 64 * MiB,
+                },
+                Flushes = 64,
+                FlushMilliseconds = 2,
+                Process = new ProcessFacts
+                {
+                    ResidentBytes = 200 * MiB,
+                    MemoryLimitBytes = 1000 * MiB,
+                    RecordMemoryBytes = 96 * MiB,
+                    OpenFiles = 100,
+                    FileLimit = 10_000,
+                },
+                Certificates = [Certificate(100, 265)],
+                ElectionTimeoutMilliseconds = 1000,
+                Settings = new() { ["ElectionTimeout"] = "1 s", ["DataDirectory"] = "/data/" + name },
+                Links = [.. all.Where(other => other != name).Select(GoodLink)],
+            },
+        };
+
+    private static LinkFacts GoodLink(string to) =>
+        new()
+        {
+            To = to,
+            IsConnected = true,
+            HasAnswered = true,
+            RoundTripMilliseconds = 80,
+            ClockOffsetMilliseconds = 0,
+            ClockErrorMilliseconds = 40,
+            ProtocolVersion = 3,
+        };
+}

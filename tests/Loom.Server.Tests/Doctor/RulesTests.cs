@@ -1,0 +1,249 @@
+using Loom.Server.Cli.Doctor;
+using static Loom.Server.Tests.Doctor.Patient;
+
+namespace Loom.Server.Tests.Doctor;
+
+/// <summary>
+/// Goal: each rule finds its fault, names the right members, and is silent just below its limit. Method: one change to
+/// the facts of a healthy cluster must give exactly these findings.
+/// </summary>
+[TestFixture]
+internal sealed class RulesTests
+{
+    private static readonly (string Name, Action<Patient> Spoil, string Findings)[] Cases =
+    [
+        ("healthy", _ => { }, ""),
+        ("killed", p => p.Kill("c"), "Critical member-down c"),
+        ("two killed", KillTwo, "Critical member-down b; Critical member-down c; Critical no-quorum"),
+        ("just frozen", p => Freeze(p, isHeard: false), "Critical member-down c"),
+        ("slow, and its pings arrive", p => Freeze(p, isHeard: true), "Warning not-examined c"),
+        (
+            "a late probe on a busy machine",
+            p => (p.Link("a", "b").HasAnswered, p.Link("a", "b").IsLate) = (false, true),
+            ""
+        ),
+        ("electing", p => p.Everywhere(m => m.Status.HasLeader = false), "Critical no-leader"),
+        (
+            "long without a leader",
+            p => p.Everywhere(m => (m.Status.HasLeader, m.Status.NoQuorum) = (false, true)),
+            "Critical no-quorum"
+        ),
+        ("failed", p => p["b"].Status.Failure = "the disk broke", "Critical member-failed b"),
+        ("other data", p => p["b"].Status.DiffersAt = 7, "Critical data-differs b"),
+        ("alarm CORRUPT", p => p.Everywhere(m => m.Status.Alarms = ["CORRUPT"]), "Critical data-differs"),
+        ("behind", p => p.Link("b", "a").EntriesBehind = 5, "Warning member-lags b"),
+        ("copying", p => (p.Link("b", "a").EntriesBehind, p["b"].Status.CopiesData) = (5, true), "Note member-lags b"),
+        ("cut between two followers", p => Cut(p, "b", "c", "refused"), "Warning link-cut b,c"),
+        ("one way", p => Cut(p, "b", "c", null), "Warning link-one-way b,c"),
+        ("cut from the asked member", CutFromAsked, "Warning link-cut a,c; Warning not-examined c"),
+        ("round trip at the limit", p => p.Link("b", "c").RoundTripMilliseconds = 200, ""),
+        ("round trip long", p => p.Link("b", "c").RoundTripMilliseconds = 201, "Warning link-slow b,c"),
+        ("round trip very long", p => p.Link("c", "b").RoundTripMilliseconds = 501, "Critical link-slow b,c"),
+        ("clock a little off", p => p.MoveClock("b", 900), ""),
+        ("clock ahead", p => p.MoveClock("b", 1100), "Warning clock-offset b"),
+        ("clock of the asked member behind", p => p.MoveClock("a", -5000), "Warning clock-offset a"),
+        ("offset that the round trip explains", p => p.MoveClock("b", 1500, error: 600), ""),
+        ("disk with room", p => p["b"].Disk!.FreeBytes = 576 * MiB, ""),
+        ("disk low", p => p["b"].Disk!.FreeBytes = 575 * MiB, "Warning disk-low b"),
+        (
+            "no room for a snapshot",
+            p => (p["b"].Disk!.FreeBytes, p["b"].Status.SizeInUseBytes) = (900 * MiB, 1000 * MiB),
+            "Warning disk-low b"
+        ),
+        ("disk below its limit", p => p["b"].Disk!.FreeBytes = 63 * MiB, "Critical disk-full b"),
+        ("alarm LOWDISK", p => p["b"].Status.OwnAlarms = ["LOWDISK"], "Critical disk-full b"),
+        ("paused", p => p["b"].Status.Pause = "no space", "Critical disk-full b"),
+        ("file system hangs", p => p["b"].Disk = null, "Warning disk-unreadable b"),
+        ("flush at the limit", p => p["b"].FlushMilliseconds = 50, ""),
+        ("flush slow", p => p["b"].FlushMilliseconds = 51, "Warning disk-slow b"),
+        ("flush very slow", p => p["b"].FlushMilliseconds = 501, "Critical disk-slow b"),
+        ("a few slow flushes", p => (p["b"].Flushes, p["b"].FlushMilliseconds) = (9, 400), ""),
+        ("tmpfs", p => p["b"].Disk!.FileSystem = "tmpfs", "Warning data-in-memory b"),
+        ("nfs", p => p["b"].Disk!.FileSystem = "nfs4", "Warning data-not-local b"),
+        ("quota with room", p => p["b"].Status.SizeInUseBytes = 1599 * MiB, ""),
+        ("quota near", p => p.Everywhere(m => m.Status.SizeInUseBytes = 1600 * MiB), "Warning quota-near"),
+        ("the smallest quota", p => p["c"].Status.QuotaBytes = 100 * MiB, "Critical quota-reached"),
+        ("no quota", p => p.Everywhere(m => m.Status.QuotaBytes = 0), ""),
+        ("alarm NOSPACE", p => p.Everywhere(m => m.Status.Alarms = ["NOSPACE"]), "Critical quota-reached"),
+        ("memory with room", p => p["b"].Process.ResidentBytes = 899 * MiB, ""),
+        ("memory used", p => p["b"].Process.ResidentBytes = 901 * MiB, "Warning memory-low b"),
+        ("memory small", p => p["b"].Process.MemoryLimitBytes = 223 * MiB, "Warning memory-low b"),
+        ("limits unknown", p => p["b"].Process = new(), ""),
+        ("enough files", p => p["b"].Process.FileLimit = 4096, ""),
+        ("few files", p => p["b"].Process.FileLimit = 4095, "Warning file-limit-low b"),
+        ("files used", p => p["b"].Process.OpenFiles = 8000, "Warning files-near-limit b"),
+        ("certificate with 31 days", p => p["b"].Certificates = [Certificate(334, 31)], ""),
+        (
+            "certificate with 29 days",
+            p => p["b"].Certificates = [Certificate(336, 29)],
+            "Warning certificate-expiring b"
+        ),
+        ("short certificate, renewed in time", p => p["b"].Certificates = [Certificate(2, 1)], ""),
+        (
+            "short certificate, overdue",
+            p => p["b"].Certificates = [Certificate(2.5, 0.5)],
+            "Warning certificate-expiring b"
+        ),
+        (
+            "client certificate expired",
+            p => p.Member("b").Port!.Certificates = [Certificate(9, -1)],
+            "Critical certificate-invalid b"
+        ),
+        (
+            "certificate of the future",
+            p => p["b"].Certificates = [Certificate(-1, 99)],
+            "Critical certificate-invalid b"
+        ),
+        ("wrong key", p => p["b"].Certificates = [new() { Problem = "wrong key" }], "Warning certificate-unusable b"),
+        (
+            "public without users",
+            p => p.Member("b").Port!.OpenUrls = ["http://0.0.0.0:2379"],
+            "Warning client-port-open b"
+        ),
+        (
+            "public with users",
+            p => (p.Member("b").Port!.OpenUrls, p["b"].Status.UsersEnabled) = (["http://0.0.0.0:2379"], true),
+            ""
+        ),
+        ("peer port public", p => p["b"].OpenPeerUrls = ["http://0.0.0.0:2380"], "Warning peer-port-open b"),
+        ("other version", p => p["b"].Version = "1.1.0", "Warning versions-differ"),
+        ("too old to be examined", MakeOld, "Warning not-examined c; Warning versions-differ"),
+        ("other timeout", p => p["b"].Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),
+        (
+            "other request size",
+            p => p.Member("b").Port!.Settings["max-request-bytes"] = "1024",
+            "Warning settings-differ"
+        ),
+        ("a setting that one version lacks", p => p["b"].Settings.Clear(), ""),
+        ("embedded", p => p.Member("b").Port = null, ""),
+        (
+            "mistyped datacenter",
+            p => p.Everywhere(m => m.PreferredDatacenters = ["east", "wset"]),
+            "Warning datacenter-unknown a,b,c"
+        ),
+        ("two voters", p => p.Member("c").Role = "standby", "Warning too-few-voters"),
+    ];
+
+    private static readonly (
+        string Address,
+        EndpointState State,
+        string? Cluster,
+        bool HasFacts,
+        string Findings
+    )[] Endpoints =
+    [
+        ("down", EndpointState.Down, null, true, "Warning endpoint-down"),
+        ("down", EndpointState.Down, null, false, "Critical endpoint-down"),
+        ("joins", EndpointState.HasNoData, "1", true, "Warning not-ready"),
+        ("forms", EndpointState.HasNoData, null, false, "Critical not-ready"),
+        ("minority", EndpointState.CannotLogIn, null, true, ""),
+        ("minority", EndpointState.CannotLogIn, null, false, "Critical no-quorum"),
+        ("foreign", EndpointState.Answers, "2", true, "Critical endpoints-differ"),
+    ];
+
+    [Test]
+    public void Each_fault_gives_its_findings_and_no_others()
+    {
+        using IDisposable all = Assert.EnterMultipleScope();
+        foreach ((string name, Action<Patient> spoil, string findings) in Cases)
+        {
+            Patient patient = new();
+            spoil(patient);
+            Assert.That(string.Join("; ", patient.Findings), Is.EqualTo(findings), name);
+        }
+    }
+
+    [Test]
+    public void An_endpoint_is_critical_only_when_no_other_one_gives_facts()
+    {
+        using IDisposable all = Assert.EnterMultipleScope();
+        foreach ((string address, EndpointState state, string? cluster, bool hasFacts, string findings) in Endpoints)
+        {
+            Observations others = hasFacts ? new Patient().Seen : new Observations([], null);
+            Observations seen = others with { Endpoints = [.. others.Endpoints, new(address, state, cluster)] };
+            Assert.That(string.Join("; ", Lines(seen)), Is.EqualTo(findings), address);
+        }
+    }
+
+    [TestCase("x", "Note too-few-voters")]
+    [TestCase("x x x", "Note datacenter-fatal a,b,c")]
+    [TestCase("x x y", "Warning datacenter-fatal a,b")]
+    [TestCase("x x y y z", "")]
+    public void Placement(string datacenters, string findings) =>
+        Assert.That(string.Join("; ", new Patient(datacenters.Split(' ')).Findings), Is.EqualTo(findings));
+
+    [Test]
+    public void A_lost_voter_is_a_warning_while_another_one_may_be_lost()
+    {
+        Patient patient = new("v", "w", "x", "y", "z");
+        patient.Kill("e");
+        Assert.That(patient.Findings, Is.EqualTo(new[] { "Warning member-down e" }));
+    }
+
+    [Test]
+    public void A_finding_says_what_was_seen()
+    {
+        Patient patient = new();
+        patient.MoveClock("b", -90_000);
+        patient["c"].Settings["ElectionTimeout"] = "2 s";
+        Cut(patient, "a", "c", null);
+        Assert.That(
+            Diagnosis.Of(patient.Seen).Select(finding => finding.Seen),
+            Is.SupersetOf(
+                new[]
+                {
+                    "The clock of b is 90 s behind 2 other members.",
+                    "Only the direction from c to a works. a cannot connect to c: refused.",
+                    "--election-timeout (LoomOptions.ElectionTimeout) is 1 s on a, b; 2 s on c.",
+                }
+            )
+        );
+    }
+
+    [Test]
+    public void Every_code_has_a_case_here()
+    {
+        string found = string.Join(
+            ' ',
+            [.. Cases.Select(one => one.Findings), .. Endpoints.Select(one => one.Findings)]
+        );
+        Assert.That(
+            Checks.All.Select(check => check.Code).Except(found.Split(' ', ';')),
+            Is.EqualTo(new[] { "datacenter-fatal" }),
+            "that one is in the test of placement"
+        );
+    }
+
+    private static void KillTwo(Patient patient)
+    {
+        patient.Kill("b");
+        patient.Kill("c");
+    }
+
+    private static void Freeze(Patient patient, bool isHeard)
+    {
+        patient.Silence("c", isHeard);
+        foreach (string other in (string[])["a", "b"])
+        {
+            (patient.Link(other, "c").HasAnswered, patient.Link(other, "c").IsLate) = (false, true);
+        }
+    }
+
+    private static void Cut(Patient patient, string one, string other, string? problemOfOther)
+    {
+        patient.Disconnect(one, other, "refused");
+        patient.Disconnect(other, one, problemOfOther);
+    }
+
+    private static void CutFromAsked(Patient patient)
+    {
+        patient.Disconnect("a", "c", "refused");
+        patient.Silence("c", isHeard: false);
+    }
+
+    private static void MakeOld(Patient patient)
+    {
+        patient.Silence("c", isHeard: true);
+        patient.Link("a", "c").ProtocolVersion = patient.Link("b", "c").ProtocolVersion = 2;
+    }
+}

@@ -1,0 +1,267 @@
+using System.Globalization;
+using Loom.Server.Certificates;
+using Loom.Server.Tests.Cli;
+using Loom.Server.Tests.Hosting;
+using Loom.Server.Tests.Tls;
+using Loom.TestSupport;
+
+namespace Loom.Server.Tests.Doctor;
+
+/// <summary>
+/// Goal: the doctor finds real faults, and did not report them before. Method: real processes get one fault after the
+/// other. No fault is faked inside Loom.
+/// </summary>
+[TestFixture]
+internal sealed class SeededFaultsTests
+{
+    [SetUp]
+    public void RequireTime() => TestRun.RequireTime();
+
+    [Test]
+    public async Task Faults_of_disks()
+    {
+        using Ward ward = new("http", "east@east", "west@west", "south@south");
+        string mount = Path.Combine(ward.Root, "disk");
+        using SmallDisk disk = SmallDisk.Mount(mount, 1024);
+        string memory = Path.Combine("/dev/shm", Path.GetFileName(ward.Root));
+        string[] quota = ["--quota-backend-bytes", "100000"];
+        try
+        {
+            ward.Start("east", quota);
+            ward.Start("south", quota);
+            ward.Start("west", [.. quota, "--data-dir", Path.Combine(mount, "west")]);
+            await ward.UntilAsync(run => run.IsWell(3));
+
+            await ward.SeedAsync(
+                async () =>
+                {
+                    disk.Freeze();
+                    await ward.LoomAsync("put", "a", "1");
+                },
+                "member-lags west"
+            );
+            disk.Thaw();
+            await ward.SeedAsync(() => disk.Leave(300), "disk-low west");
+            await ward.SeedAsync(() => disk.Leave(30), "disk-full west");
+            disk.Free();
+
+            await ward.SeedAsync(() => FillAsync(ward, 82_000), "quota-near");
+            await ward.SeedAsync(() => FillAsync(ward, 100_000), "quota-reached");
+            await ward.SeedAsync(
+                () =>
+                {
+                    ward.Kill("west");
+                    Interop.Run("cp", ["-a", "--sparse=always", Path.Combine(mount, "west"), memory]);
+                    ward.Start("west", [.. quota, "--data-dir", memory]);
+                },
+                "data-in-memory west"
+            );
+            Assert.That(ward.Last.Facts!.Members.Single(one => one.Name == "east").Facts!.Flushes, Is.Positive);
+        }
+        finally
+        {
+            // A process that waits for a frozen disk cannot be killed.
+            disk.Thaw();
+            ward.KillAll();
+            Interop.Run("rm", ["-rf", memory]);
+        }
+    }
+
+    [Test]
+    public async Task Faults_of_settings_limits_clocks_and_certificates()
+    {
+        using Ward ward = new("https", "east@east", "west@west", "south@south");
+        using CertificateFolder tls = new();
+        void Issue(string name, TimeSpan life) =>
+            tls.Write(name, tls.Issuer.Issue(name, ["127.0.0.1"], CertificateUse.Server | CertificateUse.Client, life));
+        string[] Peer(string name) =>
+            [
+                "--peer-cert-file",
+                tls[name + ".crt"],
+                "--peer-key-file",
+                tls[name + ".key"],
+                "--peer-trusted-ca-file",
+                tls["ca.crt"],
+            ];
+
+        Array.ForEach(ward.Names, name => Issue(name, TimeSpan.FromDays(1)));
+        ward.Start("east", Peer("east"));
+        ward.Start("south", Peer("south"));
+        string[] secure = ["--listen-client-urls", "https://" + ward.Endpoint("west")];
+        ward.Start(
+            "west",
+            [.. Peer("west"), .. secure, "--cert-file", tls["server.crt"], "--key-file", tls["server.key"]]
+        );
+        await ward.UntilAsync(run => run.IsWell(3));
+
+        await ward.SeedAsync(() => Issue("south", TimeSpan.FromMinutes(15)), "certificate-expiring south");
+        await ward.SeedAsync(() => Issue("server", TimeSpan.FromMinutes(-10)), "certificate-invalid west");
+        await ward.SeedAsync(() => File.Copy(tls["east.key"], tls["server.key"], true), "certificate-unusable west");
+        Issue("south", TimeSpan.FromDays(1));
+
+        Dictionary<string, string> environment = new(WrongClock("+90s")) { ["DOTNET_GCHeapHardLimit"] = "C000000" };
+        await ward.SeedAsync(
+            () =>
+            {
+                ward.Kill("south");
+                string[] odd = ["--election-timeout", "2s", "--preferred-datacenters", "mars"];
+                ward.Start("south", [.. Peer("south"), .. odd], environment, files: 1024);
+            },
+            "clock-offset south",
+            "memory-low south",
+            "file-limit-low south",
+            "settings-differ",
+            "datacenter-unknown south"
+        );
+        await ward.UntilAsync(run =>
+            run.Findings.Where(one => one.StartsWith("clock", StringComparison.Ordinal))
+                .SequenceEqual(["clock-offset south"])
+            && run.Run.Output.Contains("ahead of 2 other members", StringComparison.Ordinal)
+        );
+    }
+
+    [Test]
+    public async Task Faults_of_the_network()
+    {
+        using Ward ward = new("http", "east@east", "west@west", "south@south");
+        int[] behind = FreePorts.Take(2);
+        using Relay west = new(ward.PeerPort("west"), behind[0]);
+        using Relay south = new(ward.PeerPort("south"), behind[1]);
+        ward.Start("east", []);
+        ward.Start("west", ["--listen-peer-urls", $"http://127.0.0.1:{behind[0]}"]);
+        ward.Start("south", ["--listen-peer-urls", $"http://127.0.0.1:{behind[1]}"]);
+        await ward.UntilAsync(run => run.IsWell(3));
+        Dictionary<string, ulong> ids = ward.Last.Facts!.Members.ToDictionary(
+            member => member.Name,
+            member => ulong.Parse(member.Id, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
+        );
+
+        // The doctor asks east, which is at neither end of this link.
+        await ward.SeedAsync(() => south.Delay(230), "link-slow south,west");
+        south.Delay(0);
+        await ward.SeedAsync(() => south.Block(ids["west"], ids["south"]), "link-one-way south,west");
+        await ward.SeedAsync(() => west.Block(ids["south"], ids["west"]), "link-cut south,west");
+
+        // An endpoint at the cut does not reach the other end. A second endpoint fills that gap.
+        await DoctorRun.UntilAsync(
+            run => run.Examined == 2 && run.Names("not-examined south", "link-cut south,west"),
+            "--endpoints",
+            ward.Endpoint("west")
+        );
+        await DoctorRun.UntilAsync(
+            run => run.Examined == 3,
+            "--endpoints",
+            $"{ward.Endpoint("west")},{ward.Endpoint("south")}"
+        );
+        west.Unblock();
+        south.Unblock();
+        await ward.UntilAsync(run => run.IsWell(3));
+    }
+
+    [Test]
+    public async Task Faults_of_members_and_of_placement()
+    {
+        using Ward ward = new("http", "east@east", "west@west", "south@south", "east2@east/standby");
+        string[] still = ["--autopilot-patience", "0"];
+        ward.Start("east", still);
+        DoctorRun alone = await ward.UntilAsync(run => run.Names("not-ready"));
+        Assert.That(alone.Run.Code, Is.EqualTo(9));
+        Array.ForEach(ward.Names[1..], name => ward.Start(name, still));
+        await ward.UntilAsync(run => run.IsWell(4));
+
+        await ward.SeedAsync(() => ward.Signal("south", "STOP"), "member-down south");
+        await DoctorRun.UntilAsync(
+            run => run.Examined == 3 && run.Names("endpoint-down", "member-down south") && run.Run.Code == 9,
+            "--endpoints",
+            $"{ward.Endpoint("south")},{ward.Endpoint("west")}"
+        );
+        ward.Signal("south", "CONT");
+
+        await ward.SeedAsync(
+            () => ward.LoomAsync("member", "promote", "east2", "--accept-risk", "a test"),
+            "datacenter-fatal east,east2"
+        );
+        string[] ignoring =
+        [
+            "--endpoints",
+            ward.Endpoint("east"),
+            "--ignore",
+            string.Join(',', DoctorRun.OfThisMachine),
+        ];
+        await DoctorRun.UntilAsync(run => run.Run.Code == 8, ignoring);
+        await DoctorRun.UntilAsync(run => run.Run.Code == 0, [.. ignoring, "--ignore", "datacenter-fatal"]);
+
+        await ward.SeedAsync(() => ward.Kill("west"), "member-down west");
+        await ward.SeedAsync(() => ward.Kill("south"), "member-down south", "no-quorum");
+        ward.KillAll();
+        DoctorRun none = await ward.UntilAsync(run => run.Names("endpoint-down"));
+        Assert.That((none.Run.Code, none.Examined), Is.EqualTo((6, 0)));
+    }
+
+    [Test]
+    public async Task Ports_that_take_any_caller()
+    {
+        if (Interop.Run("unshare", ["--net", "true"], mayFail: true) is { Length: > 0 } refusal)
+        {
+            TestRun.Lack("a network namespace cannot be made: " + refusal);
+        }
+
+        Interop.Require("etcdctl");
+        using Ward ward = new("http");
+        string[] open = ["--listen-client-urls", "http://0.0.0.0:2379", "--listen-peer-urls", "http://0.0.0.0:2380"];
+        using ServeProcess node = new(ward.Root, [.. open, "--bcrypt-cost", "4"], ownNetwork: true);
+        await node.WaitUntilReadyAsync();
+        Task<DoctorRun> AskAsync(params string[] more)
+        {
+            string[] doctor = NodeProgram.Command(
+                NodeProgram.Today,
+                ["doctor", "-o", "json", "--wait", "15s", .. more]
+            );
+            string output = node.RunBeside(["sh", "-c", "\"$@\" 2>/dev/null; true", "sh", .. doctor]);
+            return Task.FromResult(DoctorRun.Read(new CommandRun(0, output, "")));
+        }
+
+        DoctorRun before = await ServedCluster.UntilAsync(() => AskAsync(), run => run.Examined == 1);
+        Assert.That(before.Findings, Does.Contain("client-port-open default").And.Contain("peer-port-open default"));
+
+        node.RunBeside("etcdctl", "--command-timeout=60s", "user", "add", "root:secret");
+        node.RunBeside("etcdctl", "--command-timeout=60s", "auth", "enable");
+        DoctorRun after = await ServedCluster.UntilAsync(
+            () => AskAsync("--user", "root:secret"),
+            run => run.Examined == 1
+        );
+        Assert.That(after.Findings, Does.Not.Contain("client-port-open default"));
+    }
+
+    /// <summary>Puts small values until the data has this size, or a put is refused for the quota.</summary>
+    private static Task<long> FillAsync(Ward ward, long bytes) =>
+        ServedCluster.UntilAsync(
+            async () =>
+            {
+                string[] east = ["--endpoints", ward.Endpoint("east")];
+                CommandRun put = await CommandRun.OfAsync([
+                    "put",
+                    Guid.NewGuid().ToString(),
+                    new string('x', 7_000),
+                    .. east,
+                ]);
+                CommandRun status = await CommandRun.OfAsync(["status", "-o", "json", .. east]);
+                return put.Error.Contains("quota", StringComparison.Ordinal) && bytes >= 100_000 ? long.MaxValue
+                    : status.Output.Length == 0 ? 0
+                    : System.Text.Json.JsonElement.Parse(status.Output).GetProperty("size_in_use_bytes").GetInt64();
+            },
+            size => size >= bytes
+        );
+
+    /// <summary>Only the wall clock is moved, as by a wrong time server.</summary>
+    private static Dictionary<string, string> WrongClock(string offset) =>
+        new()
+        {
+            ["LD_PRELOAD"] = Interop
+                .Run(Interop.Require("faketime", "faketime"), ["-m", "-f", offset, "printenv", "LD_PRELOAD"])
+                .Trim(),
+            ["FAKETIME"] = offset,
+            ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
+            ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
+        };
+}
