@@ -79,6 +79,7 @@ internal static class LoomStoreFactory
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
             };
+            replica.AnswerDoctor();
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;
         }

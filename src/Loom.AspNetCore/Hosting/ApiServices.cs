@@ -50,6 +50,8 @@ internal static class ApiServices
         services.AddSingleton<WritesService>();
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
+        services.AddSingleton<ExaminationService>();
+        services.AddSingleton(provider => new PortAnswers(store(), provider.GetRequiredService<NodeMetrics>()));
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();
@@ -76,6 +78,7 @@ internal static class ApiServices
         routes.MapGrpcService<WritesService>();
         routes.MapGrpcService<MaintenanceService>();
         routes.MapGrpcService<ClusterService>();
+        routes.MapGrpcService<ExaminationService>();
         routes.MapGrpcService<AuthService>();
         routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<AuditService>();

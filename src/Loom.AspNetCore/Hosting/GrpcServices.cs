@@ -21,6 +21,7 @@ internal static class GrpcServices
         Protos.Writes.Descriptor,
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
+        Protos.Examination.Descriptor,
         Wire.Auth.Descriptor,
         Protos.Events.Descriptor,
         Protos.Audit.Descriptor,

@@ -1,13 +1,14 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Loom.Server.Cli.Doctor;
 using Loom.Server.Errors;
 using Loom.Shared;
 using Loom.Store;
 
 namespace Loom.Server.Cli;
 
-/// <summary><c>loom explain CODE</c>: what an error or an exit code means, and what to do.</summary>
+/// <summary><c>loom explain CODE</c>: what an error, a finding or an exit code means, and what to do.</summary>
 internal static class ExplainCommand
 {
     private static readonly Explanation[] Exits =
@@ -35,7 +36,8 @@ internal static class ExplainCommand
             "The write may have been applied, or may still be.",
             "Read the key before you write again."
         ),
-        Exit(ExitCode.Unhealthy, "unhealthy", "A member has failed, or has not caught up.", "Read the member's log."),
+        Exit(ExitCode.Warning, "warning", "loom doctor has found something that needs care.", "Follow its fixes."),
+        Exit(ExitCode.Unhealthy, "unhealthy", "A member has failed or has not caught up, or loom doctor has a critical finding.", "Run loom doctor, and read the member's log."),
         Exit(ExitCode.LockBusy, "lock not free", "loom lock gave up waiting, and ran no command.", "Try again later."),
         Exit(
             ExitCode.LockLost,
@@ -48,16 +50,18 @@ internal static class ExplainCommand
         Exit(ExitCode.Interrupted, "interrupted", "Ctrl-C ended the command.", "Check whether a write was applied."),
     ];
 
+    private static Explanation[] Listed => [.. LoomError.All.Select(Of), .. Checks.All.Select(Of)];
+
     public static Command Create(CommandLineOptions common)
     {
         Argument<string?> code = new("code")
         {
             Arity = ArgumentArity.ZeroOrOne,
             HelpName = "code",
-            Description = "an error code such as LOOM1007 or 1007, or an exit code such as 5; without it: all errors",
+            Description = "an error such as LOOM1007, a finding such as disk-low, or an exit code such as 5; without it: a list",
         };
-        code.CompletionSources.Add(_ => LoomError.All.Select(error => error.Name));
-        Command command = new("explain", "Explain an error code or an exit code") { code };
+        code.CompletionSources.Add(_ => Listed.Select(one => one.Code));
+        Command command = new("explain", "Explain an error code, a finding of the doctor, or an exit code") { code };
         common.SetAction(command, (parsed, session) =>
         {
             if (parsed.GetValue(code) is { } asked)
@@ -67,7 +71,7 @@ internal static class ExplainCommand
             }
             else
             {
-                session.Data.Records("errors", [.. LoomError.All.Select(Of)], Fill, ["CODE", "TITLE"], e =>
+                session.Data.Records("errors", Listed, Fill, ["CODE", "TITLE"], e =>
                     [e.Code, e.Title]
                 );
             }
@@ -78,11 +82,11 @@ internal static class ExplainCommand
     }
 
     private static Explanation Find(string asked) =>
-        (ErrorText.Find(asked) is { } error ? Of(error) : Array.Find(Exits, exit => exit.Code == asked))
+        (ErrorText.Find(asked) is { } error ? Of(error) : Checks.Find(asked) is { } check ? Of(check) : Array.Find(Exits, exit => exit.Code == asked))
         ?? throw new CommandException(
             ExitCode.NotFound,
             $"there is no error code {asked}",
-            Spelling.Nearest(asked.ToUpperInvariant(), LoomError.All.Select(e => e.Name)) is { } near
+            (Spelling.Nearest(asked.ToUpperInvariant(), LoomError.All.Select(e => e.Name)) ?? Spelling.Nearest(asked, Checks.All.Select(one => one.Code))) is { } near
                 ? $"did you mean {near}?"
                 : "loom explain lists the codes"
         );
@@ -109,6 +113,8 @@ internal static class ExplainCommand
     }
 
     private static Explanation Of(LoomError error) => new(error.Name, error.Title, error.Cause, error.Fix);
+
+    private static Explanation Of(Check check) => new(check.Code, check.Title, check.Cause, check.Fix);
 
     private static Explanation Exit(int code, string title, string cause, string fix) =>
         new(code.ToString(CultureInfo.InvariantCulture), title, cause, fix);

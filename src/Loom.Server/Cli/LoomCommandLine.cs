@@ -99,6 +99,8 @@ internal static class LoomCommandLine
                     LockCommand.Create(common),
                     JobCommands.Create(common),
                     StatusCommand.Create(common),
+                    Doctor.DoctorCommand.Create(common),
+                    BugReport.DebugCommand.Create(common),
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),
                     WhyCommand.Create(common),
