@@ -2,8 +2,10 @@ using System.Numerics;
 using Loom.Raft;
 using Loom.Shared;
 using Loom.Store.Apply;
+using Loom.Store.Audit;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
+using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Records;
@@ -41,11 +43,17 @@ internal static class LoomStoreFactory
             );
         }
 
-        LoomStateMachine machine = new(new KeyIndex(), Records(copy));
+        EventJournal journal = EventKeeper.Begin();
+        copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
+        LoomStateMachine machine = new(new KeyIndex(), Records(copy)) { Audit = Audit(copy) };
         RaftNode? node = null;
+        EventKeeper? events = null;
         try
         {
             node = await RaftNode.OpenAsync(copy.ToRaft(), machine, cancellationToken).ConfigureAwait(false);
+
+            // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
+            events = new EventKeeper(journal, node, copy);
             await WaitUntilReplayedAsync(node, cancellationToken).ConfigureAwait(false);
             if (copy.InitialCluster.Count <= 1 && node.Configuration.Members.Count <= 1)
             {
@@ -64,14 +72,25 @@ internal static class LoomStoreFactory
                 copy,
                 () => Posix.FreeBytes(copy.DataDirectory),
                 metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
-            );
+            )
+            {
+                Events = events,
+            };
         }
         catch (Exception exception)
         {
+            if (events is not null)
+            {
+                await events.DisposeAsync().ConfigureAwait(false);
+            }
+
             if (node is not null)
             {
                 await node.DisposeAsync().ConfigureAwait(false);
             }
+
+            // A machine that did not open is not closed.
+            machine.Audit?.Files.Dispose();
 
             // The node has closed the machine, and with it the records, unless its applier hangs: then they stay.
             if (FileFailure(exception) is { } cause)
@@ -219,6 +238,11 @@ internal static class LoomStoreFactory
             log
         );
     }
+
+    private static AuditFeed? Audit(LoomOptions options) =>
+        options.AuditRetentionBytes == 0
+            ? null
+            : new AuditFeed(new AuditFiles(options.DataDirectory, options.AuditRetentionBytes), Log(options));
 
     private static ILogger Log(LoomOptions options) =>
         (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");

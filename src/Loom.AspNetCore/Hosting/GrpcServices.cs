@@ -21,6 +21,8 @@ internal static class GrpcServices
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
         Wire.Auth.Descriptor,
+        Protos.Events.Descriptor,
+        Protos.Audit.Descriptor,
         Protos.Cluster.Descriptor,
         Health.Protos.Health.Descriptor,
         ServerReflection.Descriptor,

@@ -89,6 +89,8 @@ internal static class LoomCommandLine
                     MemberCommands.Create(common),
                     PlanCommand.Create(common),
                     AutopilotCommand.Create(common),
+                    EventsCommand.Create(common),
+                    AuditCommand.Create(common, context),
                     BackupCommand.Create(common),
                     RestoreCommand.Create(common),
                     VerifyCommand.Create(common),
