@@ -101,6 +101,14 @@ internal static class Program
             ),
             Versions(commandLine, output, root),
             Simple(
+                "page",
+                "time to the page's first view, and what ten open pages cost",
+                output,
+                root,
+                new Option<int>("--rounds") { DefaultValueFactory = _ => 10 },
+                (rounds, o, r, token) => PageRun.RunAsync(rounds, r, Output(o, "page"), commandLine, token)
+            ),
+            Simple(
                 "memory",
                 "resident memory, idle and with keys",
                 output,

@@ -8,6 +8,7 @@ using Loom.Store.Duties;
 using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Pulse;
 using Loom.Store.Records;
 using Loom.Store.Replica;
 using Microsoft.Extensions.Logging;
@@ -66,16 +67,13 @@ internal static class LoomStoreFactory
             }
 
             WarnAtStart(copy, node);
-            return new StoreReplica(
-                node,
-                machine,
-                copy,
-                () => Posix.FreeBytes(copy.DataDirectory),
-                metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
-            )
+            StoreMetrics metrics = new(copy.Name, copy.DataDirectory);
+            StoreReplica replica = new(node, machine, copy, () => Posix.FreeBytes(copy.DataDirectory), metrics: metrics)
             {
                 Events = events,
             };
+            new PageAnswers(replica, metrics.Times).Register(node.Questions);
+            return replica;
         }
         catch (Exception exception)
         {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -34,5 +35,16 @@ internal sealed class DemoTests
             await story
         );
         Assert.That(Count("jobs_taken_over"), Is.Positive, await story);
+
+        // The page must outlive the datacenter.
+        Match page = Regex.Match(
+            await story,
+            @"watch it in a browser: http://127\.0\.0\.1:\d+/loom \(a member in (\w+)\)"
+        );
+        Assert.That(page.Success, Is.True, await story);
+        Assert.That(
+            page.Groups[1].Value,
+            Is.Not.EqualTo(summary.RootElement.GetProperty("killed_datacenter").GetString())
+        );
     }
 }

@@ -1,4 +1,5 @@
 using Grpc.AspNetCore.Server;
+using Loom.AspNetCore.Page;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Gateway;
 using Loom.Server.Health;
@@ -38,6 +39,11 @@ internal sealed class HostedApi : IAsyncDisposable
         OwnRoutes routes = new(services);
         routes.MapGrpcApi();
         routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, room));
+        if (host.GetRequiredService<IOptionsMonitor<LoomPageOptions>>().Get(endpoint.Key) is { Enabled: true } page)
+        {
+            LoomPage.Map(routes, store, [.. page.Hosts]);
+        }
+
         served = [.. routes.DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>()];
     }
 
@@ -56,9 +62,13 @@ internal sealed class HostedApi : IAsyncDisposable
                 parameterPolicies: new RouteValueDictionary { [nameof(ClientEndpoint)] = endpoint }
             );
             string method = inner.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.FullName ?? "";
-            group
-                .Map(pattern, context => ServeAsync(context, method, inner.RequestDelegate!))
-                .WithDisplayName("Loom " + pattern.RawText);
+
+            // The page judges the origin of its requests itself.
+            RequestDelegate serve =
+                pattern.RawText == LoomPage.Route
+                    ? inner.RequestDelegate!
+                    : context => ServeAsync(context, method, inner.RequestDelegate!);
+            group.Map(pattern, serve).WithDisplayName("Loom " + pattern.RawText);
         }
 
         return group;

@@ -29,6 +29,9 @@ internal sealed record ServeSettings
     /// <summary>The JSON gateway.</summary>
     public bool EnableGateway { get; init; } = true;
 
+    /// <summary>The page at /loom.</summary>
+    public bool EnablePage { get; init; } = true;
+
     /// <summary>Origins whose pages may call; *: all.</summary>
     public IReadOnlyList<string> Cors { get; init; } = [];
 
@@ -115,6 +118,7 @@ internal sealed record ServeSettings
             Limits = limits,
             ExtensiveMetrics = sources.OneOf("metrics", "basic", "extensive") == "extensive",
             EnableGateway = sources.IsOn("enable-grpc-gateway"),
+            EnablePage = sources.IsOn("enable-page"),
             Cors = Words(sources.Text("cors"), none: []),
             HostWhitelist = Words(sources.Text("host-whitelist"), none: ["*"]),
             MaxConcurrentStreams = sources.Number<int>("max-concurrent-streams"),

@@ -21,6 +21,9 @@ internal sealed record DemoPicture
     /// <summary>Datacenter → the node that its application talks to.</summary>
     public required IReadOnlyDictionary<string, string> Applications { get; init; }
 
+    /// <summary>The address of the page.</summary>
+    public string Page { get; init; } = "";
+
     public long Acknowledged { get; init; }
     public long Unknown { get; init; }
     public double WritesPerSecond { get; init; }

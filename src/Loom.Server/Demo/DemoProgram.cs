@@ -143,6 +143,7 @@ internal static class DemoProgram
         string first = cluster.Nodes[0].Endpoint;
         narration.WriteLine(
             $"""
+            the page: {first}/loom
             try:
               loom status --endpoints {endpoints}
               loom jobs list --limit 5 --endpoints {first}

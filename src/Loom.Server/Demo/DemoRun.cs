@@ -13,11 +13,15 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 {
     private const int FrozenSeconds = 5;
 
+    // The datacenter stays dead for a third of this. That is long enough to see its vote move.
+    private const int LeisurelySeconds = 120;
+
     private readonly DemoLedger ledger = new();
     private readonly List<DemoApplication> applications = [];
     private readonly List<DemoBalancer> balancers = [];
     private readonly Stopwatch clock = new();
     private string phase = "starting";
+    private string pageUrl = "";
     private volatile bool paused;
     private volatile bool quit;
 
@@ -27,6 +31,14 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         view.Event("starting six nodes: east, west and south, a voter and a hot standby in each");
         cluster.StartAll();
         await cluster.WaitUntilServingAsync(token);
+        DemoPage page = await DemoPage.ChooseAsync(cluster, token);
+        pageUrl = page.Url;
+        view.Event($"watch it in a browser: {page.Url} (a member in {page.Datacenter})");
+        if (options.Seconds < LeisurelySeconds)
+        {
+            view.Event($"for more time to watch, run: loom demo --seconds {LeisurelySeconds}");
+        }
+
         clock.Start();
         foreach (string datacenter in DemoCluster.Datacenters)
         {
@@ -41,7 +53,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         using CancellationTokenSource picture = CancellationTokenSource.CreateLinkedTokenSource(token);
         Task showing = ShowAsync(picture.Token);
         Task working = Task.WhenAll(applications.Select(a => a.RunAsync(traffic.Token)));
-        string? killed = await ScriptAsync(token);
+        string? killed = await ScriptAsync(page, token);
 
         await StopTrafficAsync(traffic, working);
         phase = "finishing jobs";
@@ -77,7 +89,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         }
     }
 
-    private async Task<string?> ScriptAsync(CancellationToken token)
+    private async Task<string?> ScriptAsync(DemoPage page, CancellationToken token)
     {
         TimeSpan total = TimeSpan.FromSeconds(options.Seconds);
         phase = "traffic in three datacenters";
@@ -87,7 +99,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         string? killed = null;
         if (!quit)
         {
-            killed = await cluster.LeaderDatacenterAsync(token);
+            killed = await page.DoomedDatacenterAsync(token);
             view.Event($"killing {killed}, which holds the leader: kill -9, both processes with their workers");
             phase = $"{killed} is dead";
             cluster.KillDatacenter(killed);
@@ -222,6 +234,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
                 {
                     Elapsed = clock.Elapsed,
                     Phase = phase,
+                    Page = pageUrl,
                     Nodes =
                     [
                         .. cluster.Nodes.Zip(all, (n, s) =>

@@ -130,7 +130,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
 
     private static Markup Keys(DemoPicture picture) =>
         new(
-            $"keys: [bold]1 2 3[/] kill or revive a datacenter  [bold]p[/] {(picture.Paused ? "go on" : "pause")}  [bold]q[/] quit"
+            $"keys: [bold]1 2 3[/] kill or revive a datacenter  [bold]p[/] {(picture.Paused ? "go on" : "pause")}  [bold]q[/] quit\npage: [bold]{Markup.Escape(picture.Page)}[/]"
         );
 
     private static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);

@@ -1,4 +1,5 @@
 using System.Net;
+using Loom.AspNetCore.Page;
 using Loom.Server.Configuration;
 
 namespace Loom.Server.Hosting;
@@ -43,6 +44,12 @@ internal sealed class CrossOrigin(ServeSettings settings)
                 HttpStatusCode.MisdirectedRequest,
                 $"The host name '{context.Request.Host.Host}' is not on this node's list. Use TLS, or add the name to --host-whitelist.\n"
             );
+        }
+
+        // The page takes requests of its own origin only, whatever --cors says.
+        if (settings.EnablePage && LoomPage.Serves(context.Request.Path))
+        {
+            return next(context);
         }
 
         string origin = context.Request.Headers.Origin.ToString();

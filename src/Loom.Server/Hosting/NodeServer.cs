@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Loom.AspNetCore.Page;
 using Loom.Server.Configuration;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Gateway;
@@ -133,6 +134,11 @@ internal sealed class NodeServer : IAsyncDisposable
                 bodies,
                 settings.EnableGateway ? new JsonGateway(settings.Limits, room) : null
             );
+            if (settings.EnablePage)
+            {
+                LoomPage.Map(application, store, settings.HostWhitelist);
+            }
+
             application.Services.GetRequiredService<NodeMetrics>().Start();
             await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
             return new NodeServer(application);

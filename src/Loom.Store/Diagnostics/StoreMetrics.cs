@@ -66,15 +66,25 @@ internal sealed class StoreMetrics : IDisposable
         );
     }
 
-    public bool MeasuresWrites => write.Enabled;
+    /// <summary>The same writes, for the page.</summary>
+    public WriteTimes Times { get; } = new();
 
-    public void Written(TimeSpan time) => write.Record(time.TotalSeconds);
+    public bool MeasuresWrites => write.Enabled || Times.IsWanted;
 
-    public void Failed(WriteOutcome outcome) =>
+    public void Written(TimeSpan time)
+    {
+        write.Record(time.TotalSeconds);
+        Times.Add(time);
+    }
+
+    public void Failed(WriteOutcome outcome)
+    {
         failed.Add(
             1,
             new KeyValuePair<string, object?>("outcome", outcome == WriteOutcome.Unknown ? "unknown" : "not_applied")
         );
+        Times.AddFailure();
+    }
 
     /// <summary>Adds what is read from the status.</summary>
     public void Observe(Func<LoomStatus> status)

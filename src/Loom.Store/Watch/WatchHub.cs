@@ -56,6 +56,21 @@ internal sealed class WatchHub
     /// <summary>How many watches there are.</summary>
     public int Count => all.Count;
 
+    /// <summary>The ranges of so many watches, for an operator. One that is not live is reading history.</summary>
+    public List<(KeyRange Range, bool IsLive)> Some(int most)
+    {
+        List<(KeyRange, bool)> some = new(Math.Min(most, Count));
+        lock (gate)
+        {
+            for (List<Watcher>.Enumerator each = all.GetEnumerator(); some.Count < most && each.MoveNext(); )
+            {
+                some.Add((each.Current.Range, each.Current.IsLive));
+            }
+        }
+
+        return some;
+    }
+
     /// <summary>The applier, after the revision was published.</summary>
     public void Publish(long revision)
     {

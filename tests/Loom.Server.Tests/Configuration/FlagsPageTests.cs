@@ -15,6 +15,7 @@ internal sealed class FlagsPageTests
     private static readonly string[] Ours =
     [
         "datacenter",
+        "enable-page",
         "placement-goal",
         "min-free-disk-bytes",
         "audit-retention-bytes",

@@ -1,0 +1,115 @@
+// Turns the frames of the stream into what the views show. Members send counts that only grow; rates are differences.
+
+const KEPT_MILLISECONDS = 300_000;
+const WHEN_WELL = " With all members well: ";
+
+/** now: the newest picture, or null. past: one point a second for the charts. */
+export const cluster = { now: null, past: [] };
+
+export function take(frame) {
+  const before = new Map(cluster.now?.members.map((member) => [member.id, member]));
+  const members = frame.members.toSorted((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
+  const leader = members.find((member) => member.id === frame.leader);
+
+  // A worker is named after its member, unless the application has named it.
+  const workerOf = ({ name, datacenter }) => `${name}@${datacenter}`;
+  const knowsJobs = frame.workers && Object.keys(frame.workers).every((name) => members.map(workerOf).includes(name));
+  for (const member of members) {
+    member.name ||= member.id;
+    member.datacenter ||= "unknown";
+    member.leads = member === leader;
+    [member.state, member.tone] = stateOf(member, members);
+    member.load = loadOf(member.pulse, before.get(member.id));
+    member.rtt = leader && !member.leads ? roundTrip([leader], [member]) : null;
+    member.lag = lagOf(member, leader);
+    member.jobs = knowsJobs ? (frame.workers[workerOf(member)] ?? 0) : null;
+  }
+  const datacenters = [...Map.groupBy(members, (member) => member.datacenter)]
+    .sort(([a], [b]) => a.localeCompare(b))
+    .map(([name, inside]) => ({ name, members: inside, tone: toneOf(inside), load: sum(inside) }));
+  const self = members.find((member) => member.id === frame.self);
+  const time = Date.now();
+  cluster.now = { ...frame, time, self, leader, members, datacenters, load: sum(members) };
+  cluster.now.verdict = verdictOf(cluster.now);
+  cluster.past = cluster.past.filter((point) => point.time > time - KEPT_MILLISECONDS);
+  cluster.past.push({ time, loads: new Map(datacenters.map(({ name, load }) => [name, load && brief(load)])) });
+}
+
+export function forget() {
+  Object.assign(cluster, { now: null, past: [] });
+}
+
+/** The shortest round trip that a member of one group has measured to one of the other. Null: no connection. */
+export function roundTrip(one, other) {
+  const from = (a, b) => a.flatMap((x) => b.map((y) => x.pulse?.peers[y.id]?.rtt));
+  const known = [...from(one, other), ...from(other, one)].filter((rtt) => rtt != null);
+  return known.length ? Math.min(...known) : null;
+}
+
+function stateOf(member, members) {
+  if (member.pulse?.trouble) return ["in trouble", "bad"];
+  if (member.pulse?.copied != null) return [`copying ${Math.round(100 * member.pulse.copied)} %`, "warn"];
+  if (member.pulse) return member.missing ? ["behind", "warn"] : ["up", "good"];
+  if (member.connected) return member.problem ? ["silent", "warn"] : ["up", "good"];
+  return members.some((other) => other.pulse?.peers[member.id]) ? ["cut off", "warn"] : ["down", "bad"];
+}
+
+function toneOf(members) {
+  if (members.every((member) => member.tone === "bad")) return "bad";
+  return members.every((member) => member.tone === "good") ? "good" : "warn";
+}
+
+/** Entries that the leader has committed and the member lacks, or that the member has still to apply. */
+function lagOf(member, leader) {
+  const lags = [leader?.pulse?.peers[member.id]?.lag, member.pulse && member.pulse.commit - member.pulse.applied];
+  return leader && lags.some((lag) => lag != null) ? Math.max(...lags.map((lag) => lag ?? 0)) : null;
+}
+
+function loadOf(pulse, before) {
+  const old = before?.pulse;
+  if (!pulse || !old) return null;
+  const seconds = pulse.upSeconds - old.upSeconds;
+  if (seconds === 0) return before.load; // The member's next answer is late.
+  const counted = new Map(old.writes);
+  const buckets = pulse.writes.map(([micros, all]) => [micros / 1000, (all - (counted.get(micros) ?? 0)) / seconds]);
+  if (seconds < 0 || buckets.some(([, writes]) => writes < 0)) return null; // It has restarted.
+  return {
+    ...figures(buckets),
+    failed: (pulse.failed - old.failed) / seconds,
+    cpu: (pulse.cpuSeconds - old.cpuSeconds) / seconds,
+  };
+}
+
+function sum(members) {
+  const loads = members.map((member) => member.load).filter(Boolean);
+  const failed = loads.reduce((all, load) => all + load.failed, 0);
+  return loads.length ? { ...figures(loads.flatMap((load) => load.buckets)), failed } : null;
+}
+
+/** Buckets are [milliseconds, writes a second]. */
+function figures(all) {
+  const buckets = all.filter(([, writes]) => writes > 0).sort(([a], [b]) => a - b);
+  const writes = buckets.reduce((total, [, some]) => total + some, 0);
+  const quantile = (share) => {
+    let seen = 0;
+    return buckets.find(([, some]) => (seen += some) >= share * writes)?.[0];
+  };
+  return { buckets, writes, median: quantile(0.5), p99: quantile(0.99) };
+}
+
+const brief = ({ writes, p99 }) => ({ writes, p99 });
+
+function verdictOf({ placement, leader, members, alarms, problem }) {
+  const [now, whenWell] = (problem || placement || "The cluster has not formed yet.").split(WHEN_WELL);
+  const sentences = now.split(/(?<=\.) (?=\S)/);
+
+  // What can be lost comes first. The member's text names the missing voters before it.
+  const first = Math.max(
+    0,
+    sentences.findIndex((text) => /^(You can|The loss of|No )/.test(text)),
+  );
+  const [headline] = sentences.splice(first, 1);
+  const isWell = !whenWell && !alarms.length && members.every((member) => member.tone === "good");
+  const tone = !leader || problem ? "bad" : !isWell ? "warn" : headline.startsWith("You can lose") ? "good" : "plain";
+  return { tone, headline, details: sentences.join(" "), whenWell };
+}

@@ -1,0 +1,92 @@
+// The key browser: one level of folders, a page at a time.
+import { h, card, table, heading, field, form, route, badge } from "./dom.js";
+import { count, size, plural } from "./format.js";
+import { call, session } from "./api.js";
+import { fromBase64, toBase64, show, parse, nameOf, keyLink, preview, rangeOf } from "./bytes.js";
+
+const SLASH = 47;
+
+export function keys({ prefix = "", end, from }) {
+  let grants;
+  const go = (fields) => (location.hash = route("keys", { prefix: toBase64(parse(fields.prefix)) }));
+  return {
+    title: "Keys",
+    every: 5000,
+    load: async () => {
+      try {
+        return await call("keys", { prefix, end, from });
+      } catch (error) {
+        if (error.status === 403) grants = await call("grants", { user: session.user }).catch(() => null);
+        throw error;
+      }
+    },
+    head: () => [
+      heading(
+        "Keys",
+        "As this member has them now.",
+        form(
+          "form.search",
+          go,
+          field("Keys that begin with", { name: "prefix", value: nameOf(prefix) }),
+          h("button", "Show"),
+        ),
+      ),
+      crumbs(prefix),
+    ],
+    help: () =>
+      grants?.rows.length > 0 &&
+      card(
+        "You may read",
+        h(
+          "ul.plain",
+          grants.rows.map((range) => h("li", rangeOf(range))),
+        ),
+      ),
+    body: ({ rows, total, next }) =>
+      card(
+        null,
+        table("Keys", columns(end ? 0 : fromBase64(prefix).lastIndexOf(SLASH) + 1), rows, "There is no such key."),
+        h(
+          "p.foot",
+          h("span", plural(total, "key")),
+          from && h("a", { href: route("keys", { prefix, end }) }, "First page"),
+          next && h("a", { href: route("keys", { prefix, end, from: next }) }, "Next page"),
+        ),
+      ),
+  };
+}
+
+/** A link to each folder above a key. */
+export function crumbs(key) {
+  const bytes = fromBase64(key);
+  const ends = [...bytes.keys()].filter((i) => bytes[i] === SLASH).slice(0, 30);
+  const link = (end, i) =>
+    h(
+      "a.code",
+      { href: route("keys", { prefix: toBase64(bytes.subarray(0, end + 1)) }) },
+      show(bytes.subarray(i ? ends[i - 1] + 1 : 0, end + 1)),
+    );
+  return bytes.length > 0 && h("p.crumbs", h("a", { href: route("keys") }, "All keys"), ends.map(link));
+}
+
+function columns(hidden) {
+  const isFolder = (row) => row.count != null;
+  const name = (row) => show(fromBase64(row.key).subarray(hidden)) || nameOf(row.key);
+  const folder = (row) => h("a.code.folder", { href: route("keys", { prefix: row.key }) }, name(row));
+  return [
+    [
+      "Key",
+      (row) =>
+        isFolder(row) ? folder(row) : [keyLink(row.key, name(row)), row.leased && [" ", badge("plain", "lease")]],
+      "key",
+    ],
+    [
+      "Value",
+      (row) => (isFolder(row) ? h("span.muted", plural(row.count, "key")) : h("span.code", preview(row))),
+      "clip",
+    ],
+    ["Size", (row) => !isFolder(row) && size(row.size), "number"],
+    ["Version", (row) => !isFolder(row) && count(row.version), "number"],
+    ["Revision", (row) => !isFolder(row) && count(row.revision), "number"],
+  ];
+}

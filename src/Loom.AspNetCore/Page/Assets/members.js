@@ -1,0 +1,49 @@
+// All members with their figures, and the way to the changes.
+import { h, card, table, heading, note } from "./dom.js";
+import { count, rate, millis, size, duration } from "./format.js";
+import { cluster } from "./cluster.js";
+import { stateBadge, roleBadge } from "./overview.js";
+import { change, add } from "./actions.js";
+
+export const members = () => ({
+  title: "Members",
+  head: () => {
+    const { members, root } = cluster.now;
+    const button = (member) =>
+      h("button", { onclick: () => change(member), "aria-label": `Change ${member.name}` }, "Change");
+    const problems = members.filter((member) => member.problem);
+    return [
+      heading(
+        "Members",
+        root ? "Each change shows its dry run first." : "Only a user with the role root can change the members.",
+        root && h("button.primary", { onclick: add }, "Add a member"),
+      ),
+      card(null, table("Members", [...COLUMNS, ...(root ? [["Action", button]] : [])], members)),
+      card("Addresses", table("Addresses", ADDRESSES, members)),
+      problems.map(({ problem }) => note("warn", problem)),
+    ];
+  },
+});
+
+const COLUMNS = [
+  ["Member", (member) => h("b", member.name)],
+  ["Datacenter", (member) => member.datacenter],
+  ["Role", roleBadge],
+  ["State", stateBadge],
+  ["Lag", (member) => count(member.lag), "number"],
+  ["To leader", (member) => millis(member.rtt), "number"],
+  ["Writes/s", ({ load }) => rate(load?.writes), "number"],
+  ["p99", ({ load }) => millis(load?.p99), "number"],
+  ["CPU", ({ load }) => (load ? `${count(100 * load.cpu)} %` : "–"), "number"],
+  ["Memory", ({ pulse }) => size(pulse?.memory), "number"],
+  ["Disk free", ({ pulse }) => size(pulse?.diskFree >= 0 ? pulse.diskFree : null), "number"],
+  ["Up for", ({ pulse }) => duration(pulse?.upSeconds), "number"],
+];
+
+const ADDRESSES = [
+  ["Member", (member) => h("b", member.name)],
+  ["Id", (member) => h("span.code", member.id)],
+  ["Version", ({ pulse }) => pulse?.version ?? "–"],
+  ["Peer URLs", (member) => h("span.code", member.peerUrls.join(", "))],
+  ["Client URLs", (member) => h("span.code", member.clientUrls.join(", ") || "–")],
+];

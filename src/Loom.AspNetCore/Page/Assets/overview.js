@@ -1,0 +1,117 @@
+// The first view: is it well, what can be lost, who leads, how busy, how slow, how full, and what happened.
+import { h, card, badge, note, table, route } from "./dom.js";
+import { count, rate, millis, size, plural, clock } from "./format.js";
+import { cluster } from "./cluster.js";
+import { call } from "./api.js";
+import { map } from "./map.js";
+import { chart } from "./chart.js";
+import { eventTable } from "./events.js";
+
+const ALARMS = {
+  NOSPACE: "The store is full and refuses puts. Delete keys and compact the history, or raise the quota.",
+  LOWDISK: "The disk is nearly full. Free some space.",
+  CORRUPT: "A replica differs from the others. Run: loom status",
+};
+const SIGNS = { good: "M7 12.5l3.5 3.5L17 9", warn: "M12 7v6m0 4h0", bad: "M8 8l8 8m0-8l-8 8", plain: "M12 7h0m0 4v6" };
+
+export const overview = () => ({
+  title: "Overview",
+  every: 30_000,
+  load: async () => cluster.now.root && (await call("events", { limit: 40 }).catch(() => null)),
+  head: () => {
+    const { now } = cluster;
+    return [
+      verdict(now),
+      tiles(now),
+      h(
+        "div.middle",
+        h("section.card.atlas", h("h2", "Datacenters and round trips"), map(now)),
+        chart("Writes a second", "writes", rate, (load) => rate(load?.writes)),
+        chart("Commit latency, 99th percentile", "p99", millis, (load) => millis(load?.p99)),
+      ),
+      h("div.datacenters", now.datacenters.map(datacenter)),
+    ];
+  },
+  body: (events) =>
+    events &&
+    cluster.now.root &&
+    card(
+      "Latest events",
+      eventTable(events.rows, clock, 6),
+      h("p.foot", h("a", { href: route("events") }, "All events")),
+    ),
+});
+
+export const stateBadge = (member) => badge(member.tone, member.state);
+export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);
+
+function verdict({ verdict: { tone, headline, details, whenWell }, members, alarms, leader }) {
+  const nameOf = (id) => members.find((member) => member.id === id)?.name;
+  const findings = [
+    ...alarms.map(
+      ({ kind, member }) => `Alarm ${kind}${nameOf(member) ? ` on ${nameOf(member)}` : ""}. ${ALARMS[kind] ?? ""}`,
+    ),
+    ...members.filter(({ pulse }) => pulse?.trouble).map(({ name, pulse }) => `${name}: ${pulse.trouble}`),
+  ];
+  return h(
+    `section.verdict.${tone}`,
+    h(
+      "svg",
+      { viewBox: "0 0 24 24", "aria-hidden": "true" },
+      h("circle", { cx: 12, cy: 12, r: 12 }),
+      h("path", { d: SIGNS[tone] }),
+    ),
+    h(
+      "div",
+      h("h1", headline),
+      h("p", details, whenWell && ` With all members well: ${whenWell}`),
+      tone !== "good" && leader?.pulse?.autopilot ? h("p", `Autopilot: ${leader.pulse.autopilot}`) : null,
+      findings.map((text) => note("bad", text)),
+    ),
+  );
+}
+
+function tiles({ members, leader, term, load, size: used, quota, keys, revision, datacenters }) {
+  const tile = (label, value, ...more) => h("div.card", h("dt", label), h("dd", h("strong", value), h("span", more)));
+  const unwell = [
+    ...Map.groupBy(
+      members.filter(({ tone }) => tone !== "good"),
+      ({ state }) => state,
+    ),
+  ];
+  const well = members.filter(({ tone }) => tone === "good").length;
+  return h(
+    "dl.tiles",
+    tile(
+      "Members up",
+      `${well} of ${members.length}`,
+      unwell.map(([state, some]) => `${some.length} ${state}`).join(", ") ||
+        `in ${plural(datacenters.length, "datacenter")}`,
+    ),
+    tile("Leader", leader?.name ?? "none", leader ? `in ${leader.datacenter}, term ${term}` : `term ${term}`),
+    tile("Writes a second", rate(load?.writes), load?.failed ? `${rate(load.failed)} a second fail` : "none fail"),
+    tile("Commit latency", millis(load?.median), load?.p99 ? `median; p99 ${millis(load.p99)}` : "no writes now"),
+    tile("Keys", count(keys), `revision ${count(revision)}`),
+    tile(
+      "Data",
+      size(used),
+      quota > 0
+        ? [
+            `of ${size(quota)} `,
+            h("meter", { value: used / quota, high: 0.8, optimum: 0, "aria-label": "Share of the quota" }),
+          ]
+        : "no quota",
+    ),
+  );
+}
+
+function datacenter({ name, members, tone }) {
+  const columns = [
+    ["Member", (member) => h("b", member.name)],
+    ["Role", roleBadge],
+    ["State", stateBadge],
+    ["Lag", (member) => count(member.lag), "number"],
+    ...(members[0].jobs != null ? [["Jobs", (member) => count(member.jobs), "number"]] : []),
+  ];
+  return h(`section.card.datacenter.${tone}`, h("h2", name), table(`Members in ${name}`, columns, members));
+}

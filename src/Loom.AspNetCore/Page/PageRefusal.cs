@@ -1,0 +1,9 @@
+namespace Loom.AspNetCore.Page;
+
+/// <summary>The page's own answer to a request that it does not serve. The message is shown to the user.</summary>
+internal sealed class PageRefusal(int status, string message) : Exception(message)
+{
+    public int Status => status;
+
+    public static PageRefusal Wrong(string why) => new(StatusCodes.Status400BadRequest, $"{why} Nothing was changed.");
+}

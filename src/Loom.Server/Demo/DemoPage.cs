@@ -1,0 +1,71 @@
+using Grpc.Core;
+using Loom.Raft;
+using Loom.Server.Etcd.Protos;
+using Loom.Server.Hosting.Protos;
+
+namespace Loom.Server.Demo;
+
+/// <summary>The member whose page the demo prints. The script neither kills nor freezes it, so the page stays live.</summary>
+internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
+{
+    public string Url => node.Endpoint + "/loom";
+
+    public string Datacenter => node.Datacenter;
+
+    /// <summary>A voter, because a standby may be frozen, and outside of the leader's datacenter.</summary>
+    public static async Task<DemoPage> ChooseAsync(DemoCluster cluster, CancellationToken token)
+    {
+        string leading = await cluster.LeaderDatacenterAsync(token);
+        return new DemoPage(cluster, cluster.Nodes.First(node => !node.IsStandby && node.Datacenter != leading));
+    }
+
+    /// <summary>The leader's datacenter. A leader that has come into the page's datacenter hands over first.</summary>
+    public async Task<string> DoomedDatacenterAsync(CancellationToken token)
+    {
+        for (int tries = 0; tries < 20; tries++)
+        {
+            string leading = await cluster.LeaderDatacenterAsync(token);
+            if (leading != node.Datacenter)
+            {
+                return leading;
+            }
+
+            foreach (DemoNode near in cluster.Nodes.Where(near => near.Datacenter == leading))
+            {
+                await HandOverAsync(near, token);
+            }
+
+            await Task.Delay(100, token);
+        }
+
+        // No other voter takes over: the user has killed them.
+        return node.Datacenter;
+    }
+
+    private async Task HandOverAsync(DemoNode from, CancellationToken token)
+    {
+        ClusterStatusResponse? status = await cluster.StatusAsync(from, token);
+        ClusterMember? next = status?.Members.FirstOrDefault(member =>
+            member is { Role: "voter", Missing: false } && member.Datacenter != from.Datacenter
+        );
+        if (next is null || status!.Role != NodeRoleText.Of(NodeRole.Leader))
+        {
+            return;
+        }
+
+        try
+        {
+            await cluster
+                .Endpoints.Of(from)
+                .Maintenance.MoveLeaderAsync(
+                    new MoveLeaderRequest { TargetID = next.Id },
+                    deadline: DateTime.UtcNow.AddSeconds(5),
+                    cancellationToken: token
+                );
+        }
+        catch (RpcException)
+        {
+            // The caller looks again who leads.
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace Loom.Store.Diagnostics;
+
+/// <summary>
+/// Counts this member's writes by how long they took, for the page. The counts only grow, so any number of members can
+/// ask, and each takes its own differences. Nothing is counted until the first one asks.
+/// </summary>
+internal sealed class WriteTimes
+{
+    // Bucket i holds the times up to 2^(i/4) microseconds: steps of 19 %, up to two minutes.
+    private const int StepsOfDoubling = 4;
+    private const int Buckets = 27 * StepsOfDoubling;
+
+    private readonly long[] counts = new long[Buckets];
+    private volatile bool isWanted;
+    private long failed;
+
+    public bool IsWanted => isWanted;
+
+    /// <summary>Writes that were not applied, or whose outcome is unknown.</summary>
+    public long Failed => Volatile.Read(ref failed);
+
+    public void Add(TimeSpan time)
+    {
+        if (isWanted)
+        {
+            int bucket = (int)Math.Ceiling(Math.Log2(Math.Max(1, time.TotalMicroseconds)) * StepsOfDoubling);
+            Interlocked.Increment(ref counts[Math.Min(bucket, Buckets - 1)]);
+        }
+    }
+
+    public void AddFailure() => Interlocked.Increment(ref failed);
+
+    /// <summary>The buckets that are not empty, each with its upper bound.</summary>
+    public List<(long Microseconds, long Count)> Read()
+    {
+        isWanted = true;
+        List<(long, long)> read = [];
+        for (int i = 0; i < Buckets; i++)
+        {
+            if (Volatile.Read(ref counts[i]) is > 0 and long count)
+            {
+                read.Add(((long)Math.Pow(2, (double)i / StepsOfDoubling), count));
+            }
+        }
+
+        return read;
+    }
+}

@@ -1,0 +1,171 @@
+using System.Text.RegularExpressions;
+using Loom.Page.Tests.Support;
+using Loom.Raft;
+using Loom.Store;
+using Microsoft.Playwright;
+using NUnit.Framework;
+
+namespace Loom.Page.Tests;
+
+/// <summary>Goal: the page shows a cluster while it loses its datacenters, and changes its members after a dry run.</summary>
+[TestFixture]
+internal sealed class ClusterTests : BrowserTest
+{
+    private ILocator Dialog => Tab.GetByRole(AriaRole.Dialog);
+
+    [Test]
+    public async Task The_page_follows_the_loss_of_one_datacenter_of_the_quorum_and_of_its_own_member()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1");
+        await Tab.GotoAsync(fleet.Url("east1"));
+        await Expect(View.Locator("h1")).ToHaveTextAsync("You can lose any one member.");
+        await Expect(View.Locator(".map .link:not(.bad)")).ToHaveCountAsync(3);
+        await Expect(View.Locator(".map .leads")).ToHaveCountAsync(1);
+        await Expect(Group("Events")).ToBeVisibleAsync();
+
+        // Writes count where they enter, and the page's member learns of them from there.
+        using (CancellationTokenSource enough = new())
+        {
+            Task writing = WriteAsync(fleet["west1"], enough.Token);
+            await Expect(View.Locator(".chart").First).ToContainTextAsync(new Regex(@"east 0south 0west [1-9]"));
+            await Expect(View.Locator(".chart").Last).ToContainTextAsync(new Regex(@"east –south –west [\d.]+ m?s"));
+            await enough.CancelAsync();
+            await writing;
+        }
+
+        await fleet["west1"].Leases.GrantAsync(TimeSpan.FromHours(1), id: 0xabc);
+        await fleet.SettleAsync("east1");
+        await fleet.StopAsync("south1");
+        await Expect(View.Locator("h1")).ToHaveTextAsync("The loss of one more voter can stop all writes.");
+        await Expect(Rows("Members in south")).ToContainTextAsync("down");
+        await Expect(View.Locator(".map .link.bad")).ToHaveCountAsync(2);
+
+        await fleet.StopAsync("west1");
+        await Expect(View.Locator("h1")).ToContainTextAsync("No quorum");
+        await Tab.ReloadAsync();
+        await Link("Leases").ClickAsync();
+        await Expect(Rows("Leases")).ToContainTextAsync("abc");
+        await Expect(Tab.Locator("main")).ToContainTextAsync("its own data, which may be old");
+        await Link("Keys").ClickAsync();
+        await Link("counter").ClickAsync();
+        await Expect(Group("Value")).ToHaveTextAsync("some");
+
+        await fleet.StopAsync("east1");
+        ILocator alert = Tab.GetByRole(AriaRole.Alert);
+        await Expect(alert).ToContainTextAsync("east1, which serves this page, does not answer");
+        await Expect(Link("west1")).ToHaveAttributeAsync("href", fleet.Url("west1"));
+        await Expect(Group("Value")).ToHaveTextAsync("some");
+
+        await fleet.StartMemberAsync("east1");
+        await Expect(alert).ToBeEmptyAsync();
+    }
+
+    [Test]
+    public async Task Each_change_of_the_members_shows_its_dry_run_first()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1", "east2");
+        ILoomStore store = fleet["east2"];
+        Member? Find(string name) => store.Cluster.Members.FirstOrDefault(member => member.Name == name);
+
+        // The page is that of a standby, which never leads: it must ask the leader to hand over.
+        await Tab.GotoAsync(fleet.Url("east2") + "#/members");
+        await Expect(Rows("Members", "leader")).ToHaveCountAsync(1);
+        string next = store.Status.Raft.Leader == Find("west1")!.Id ? "south1" : "west1";
+        await ChooseAsync(next, "transfer");
+        await TryAsync($"{next}{next[..^1]}voterleader");
+        Assert.That(store.Status.Raft.Leader, Is.Not.EqualTo(Find(next)!.Id));
+        await ApplyAsync();
+        await Expect(Rows("Members", "leader")).ToContainTextAsync(next);
+
+        await Button("Add a member").ClickAsync();
+        await Dialog.GetByLabel("Name").FillAsync("north2");
+        await Dialog.GetByLabel("Datacenter").FillAsync("north");
+        await Dialog.GetByLabel("Role").SelectOptionAsync("standby");
+        await Dialog.GetByLabel("Peer URLs", new() { Exact = true }).FillAsync("no URL");
+        await TryAsync("would refuse");
+        await Dialog.GetByLabel("Peer URLs", new() { Exact = true }).FillAsync("http://127.0.0.1:1");
+        await TryAsync("north2north–standby");
+        Assert.That(Find("north2"), Is.Null);
+
+        // What was edited must be tried again.
+        await Dialog.GetByLabel("Peer URLs", new() { Exact = true }).FillAsync("http://127.0.0.1:2");
+        await Expect(Button("Apply")).ToHaveCountAsync(0);
+        await TryAsync("Dry run: nothing was changed yet");
+        await ApplyAsync("north2@north/standby=http://127.0.0.1:2");
+
+        await ChooseAsync("north2", "update");
+        await Dialog.GetByLabel("Peer URLs", new() { Exact = true }).FillAsync("http://127.0.0.1:3");
+        await TryAsync("would reach it at http://127.0.0.1:3");
+        await ApplyAsync();
+        Assert.That(Find("north2")!.PeerUrls, Is.EqualTo((string[])["http://127.0.0.1:3"]));
+
+        await ChooseAsync("north2", "remove");
+        await TryAsync("north2northstandbyremoved");
+        await ApplyAsync();
+        Assert.That(Find("north2"), Is.Null);
+
+        await ChooseAsync("east1", "demote");
+        await TryAsync("give a reason");
+        await Expect(Button("Apply")).ToHaveCountAsync(0);
+        await Dialog.GetByLabel("give a reason").FillAsync("a drill");
+        await TryAsync("east1eastvoterstandby");
+        await ApplyAsync();
+        Assert.That(Find("east1")!.Role, Is.EqualTo(MemberRole.Standby));
+
+        await Expect(Rows("Members", "east1")).ToContainTextAsync("standby");
+        await ChooseAsync("east1", "promote");
+        await TryAsync("Then: You can lose any one datacenter");
+        await ApplyAsync();
+
+        await Expect(Rows("Members", "east1")).ToContainTextAsync("voter");
+        await ChooseAsync("east1", "replace");
+        await TryAsync("east2eaststandbyvoter");
+        await ApplyAsync();
+        Assert.That((Find("east1"), Find("east2")!.Role), Is.EqualTo(((Member?)null, MemberRole.Voter)));
+    }
+
+    private static async Task WriteAsync(ILoomStore store, CancellationToken enough)
+    {
+        while (!enough.IsCancellationRequested)
+        {
+            await store.PutAsync(Fleet.Bytes("counter"), Fleet.Bytes("some"), 0, CancellationToken.None);
+            await Task.Delay(20, CancellationToken.None);
+        }
+    }
+
+    private async Task ChooseAsync(string member, string action)
+    {
+        await Button($"Change {member}").ClickAsync();
+        await Dialog.GetByLabel("Action").SelectOptionAsync(action);
+    }
+
+    /// <summary>On a busy machine a member may be behind for a moment, and the dry run says so. Then it is repeated.</summary>
+    private Task TryAsync(string expected) =>
+        Wait.UntilAsync(
+            async () =>
+            {
+                await Button("Dry run").ClickAsync();
+                await Expect(Dialog).ToContainTextAsync(new Regex("would refuse|nothing was changed yet"));
+                return (await Dialog.TextContentAsync())!.Contains(expected, StringComparison.Ordinal);
+            },
+            expected
+        );
+
+    private async Task ApplyAsync(string expected = "Done.")
+    {
+        await Wait.UntilAsync(async () =>
+        {
+            await Button("Apply").ClickAsync();
+            await Expect(Dialog.GetByRole(AriaRole.Status)).Not.ToContainTextAsync("Applying");
+            if (await Dialog.GetByText("Done.").CountAsync() > 0)
+            {
+                return true;
+            }
+
+            await TryAsync("nothing was changed yet");
+            return false;
+        });
+        await Expect(Dialog).ToContainTextAsync(expected);
+        await Button("Close").ClickAsync();
+    }
+}

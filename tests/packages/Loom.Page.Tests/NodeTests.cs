@@ -1,0 +1,63 @@
+using System.Collections.Concurrent;
+using Loom.Page.Tests.Support;
+using Microsoft.Playwright;
+using NUnit.Framework;
+
+namespace Loom.Page.Tests;
+
+/// <summary>Goal: the node that is shipped has the whole page in it, and its first view is small.</summary>
+[TestFixture]
+internal sealed class NodeTests : BrowserTest
+{
+    [Test]
+    public async Task The_first_view_has_at_most_100_KB_and_every_view_is_served()
+    {
+        (LoomProcess node, string url) = await LoomProcess.ServeAsync();
+        using LoomProcess running = node;
+        using Calls gateway = new(url);
+        (await gateway.SendAsync(HttpMethod.Post, "/v3/kv/put", """{"key":"aw==","value":"dg=="}""")).Dispose();
+        ConcurrentQueue<IRequest> requests = [];
+        Tab.Request += (_, request) => requests.Enqueue(request);
+
+        await Tab.GotoAsync(url + "/loom");
+        await Expect(Group("Events")).ToBeVisibleAsync();
+
+        // Before compression, which a proxy may take away. The stream counts with one frame.
+        using Calls calls = new(url + "/loom");
+        using StreamReader stream = await calls.StreamAsync();
+        long bytes = (await stream.ReadLineAsync())!.Length;
+        foreach (IRequest request in requests.DistinctBy(request => request.Url))
+        {
+            Assert.That(request.Url, Does.StartWith(url + "/loom"));
+            if (!request.Url.EndsWith("/stream", StringComparison.Ordinal))
+            {
+                using HttpResponseMessage again = await gateway.SendAsync(
+                    new(request.Method),
+                    request.Url[url.Length..],
+                    request.PostData
+                );
+                bytes += (await again.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync()).Length;
+            }
+        }
+
+        await TestContext.Out.WriteLineAsync($"The first view has {bytes} bytes.");
+        Assert.That(bytes, Is.InRange(20_000, 100_000));
+
+        (string View, string Text)[] views =
+        [
+            ("Jobs", "There is no queue."),
+            ("Locks", "No lock is held."),
+            ("Leases", "There is no lease."),
+            ("Watches", "No watch is open."),
+            ("Events", "What happened"),
+            ("Keys", "1 key"),
+            ("k", "Value at revision 2"),
+            ("Members", "Client URLs"),
+        ];
+        foreach ((string view, string text) in views)
+        {
+            await Link(view).ClickAsync();
+            await Expect(View).ToContainTextAsync(text);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using System.Text.RegularExpressions;
+using Loom.Page.Tests.Support;
+using Loom.TestSupport;
+using Microsoft.Playwright;
+using NUnit.Framework;
+
+namespace Loom.Page.Tests;
+
+/// <summary>Watches <c>loom demo</c> as a person would, and writes the pictures of docs/operate/page.md.</summary>
+[TestFixture]
+internal sealed class ScreenshotTests : BrowserTest
+{
+    [Test]
+    public async Task The_demo_is_photographed()
+    {
+        if (Environment.GetEnvironmentVariable("PAGE_SCREENSHOTS") != "1")
+        {
+            Assert.Ignore("PAGE_SCREENSHOTS=1 writes the pictures in docs/images");
+        }
+
+        using LoomProcess demo = new("demo", "--seconds", "150", "--wan", "20,40,60");
+        string url = Regex.Match(await demo.LineAsync("in a browser"), @"http\S+").Value;
+        await Tab.GotoAsync(url);
+        await Task.Delay(TimeSpan.FromSeconds(38));
+        await ShootAsync("page");
+
+        await Tab.SetViewportSizeAsync(360, 1100);
+        await ShootAsync("page-narrow");
+        await Tab.SetViewportSizeAsync(1280, 900);
+
+        await Expect(View.Locator(".map .place.bad")).ToHaveCountAsync(1);
+        await Expect(View.Locator("h1")).ToContainTextAsync("The loss of one more voter");
+        await Task.Delay(TimeSpan.FromSeconds(8));
+        await Tab.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Dark });
+        await ShootAsync("page-lost-datacenter");
+        await Tab.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Light });
+
+        await Link("Jobs").ClickAsync();
+        await Expect(Group("Jobs")).ToBeVisibleAsync();
+        await Tab.SetViewportSizeAsync(1280, 640);
+        await ShootAsync("page-jobs");
+
+        using Calls gateway = new(url[..^"/loom".Length]);
+        string key = Calls.Base64("config/checkout");
+        foreach (
+            (int rate, string regions) in ((int, string)[])
+                [(50, "\"east\""), (100, "\"east\""), (250, "\"east\",\"west\"")]
+        )
+        {
+            string value = Calls.Base64($$"""{"enabled":true,"ratePerSecond":{{rate}},"regions":[{{regions}}]}""");
+            (
+                await gateway.SendAsync(HttpMethod.Post, "/v3/kv/put", $$"""{"key":"{{key}}","value":"{{value}}"}""")
+            ).Dispose();
+        }
+
+        await Tab.GotoAsync($"{url}#/key?key={Uri.EscapeDataString(key)}");
+        await Expect(Group("Changes")).ToBeVisibleAsync();
+        await Tab.SetViewportSizeAsync(1280, 720);
+        await ShootAsync("page-key");
+
+        await Link("Members").ClickAsync();
+        await Expect(Rows("Members", "down")).ToHaveCountAsync(0);
+        await Expect(Rows("Members", "voterup")).ToHaveCountAsync(2);
+        await Rows("Members", "voterup").First.Locator("button").ClickAsync();
+        await Button("Dry run").ClickAsync();
+        await Expect(Button("Apply")).ToBeVisibleAsync();
+        await ShootAsync("page-dry-run");
+    }
+
+    private Task<byte[]> ShootAsync(string name) =>
+        Tab.ScreenshotAsync(
+            new()
+            {
+                Path = Path.Combine(TestRun.Repository, "docs", "images", name + ".png"),
+                Caret = ScreenshotCaret.Initial,
+            }
+        );
+}

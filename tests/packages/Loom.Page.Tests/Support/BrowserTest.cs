@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using Loom.TestSupport;
+using Microsoft.Playwright;
+using NUnit.Framework;
+using NUnit.Framework.Interfaces;
+
+namespace Loom.Page.Tests.Support;
+
+/// <summary>A tab of Debian's chromium for each test. A fault of a script, or of the content policy, fails the test.</summary>
+internal abstract class BrowserTest
+{
+    private const string Chromium = "/usr/bin/chromium";
+
+    private static readonly Lazy<Task<(IPlaywright Driver, IBrowser Browser)>> Shared = new(LaunchAsync);
+    private readonly ConcurrentQueue<string> faults = [];
+    private IBrowserContext? context;
+
+    protected IPage Tab { get; private set; } = null!;
+
+    protected ILocator View => Tab.Locator("#view");
+
+    public static async Task CloseBrowserAsync()
+    {
+        if (Shared.IsValueCreated)
+        {
+            (IPlaywright driver, IBrowser browser) = await Shared.Value;
+            await browser.CloseAsync();
+            driver.Dispose();
+        }
+    }
+
+    [SetUp]
+    public async Task OpenTabAsync()
+    {
+        TestRun.RequireTime();
+        if (!File.Exists(Chromium))
+        {
+            TestRun.Lack("chromium is not installed");
+        }
+
+        faults.Clear();
+        Assertions.SetDefaultExpectTimeout((float)Wait.Patience.TotalMilliseconds);
+        context = await (await Shared.Value).Browser.NewContextAsync(
+            new()
+            {
+                ViewportSize = new() { Width = 1280, Height = 900 },
+            }
+        );
+        context.SetDefaultTimeout((float)Wait.Patience.TotalMilliseconds);
+        Tab = await context.NewPageAsync();
+        Tab.PageError += (_, error) => faults.Enqueue(error);
+        Tab.Console += (_, line) =>
+        {
+            // The browser also reports each refusal of the member, and each lost connection.
+            if (line.Type == "error" && !line.Text.StartsWith("Failed to load resource", StringComparison.Ordinal))
+            {
+                faults.Enqueue(line.Text);
+            }
+        };
+    }
+
+    [TearDown]
+    public async Task CloseTabAsync()
+    {
+        if (context is null)
+        {
+            return;
+        }
+
+        if (TestContext.CurrentContext.Result.Outcome.Status == TestStatus.Failed)
+        {
+            await TestContext.Out.WriteLineAsync(await Tab.Locator("body").InnerTextAsync());
+        }
+
+        await context.CloseAsync();
+        context = null;
+        Assert.That(faults, Is.Empty);
+    }
+
+    protected static ILocatorAssertions Expect(ILocator locator) => Assertions.Expect(locator);
+
+    protected ILocator Link(string name) => Tab.GetByRole(AriaRole.Link, new() { Name = name, Exact = true });
+
+    protected ILocator Button(string name) => Tab.GetByRole(AriaRole.Button, new() { Name = name, Exact = true });
+
+    protected ILocator Group(string name) => Tab.GetByRole(AriaRole.Group, new() { Name = name, Exact = true });
+
+    /// <summary>The rows of a table that have this text.</summary>
+    protected ILocator Rows(string table, string text = "") =>
+        Group(table).Locator("tbody tr", new() { HasText = text });
+
+    protected async Task LogInAsync(string user, string password = Fleet.Password)
+    {
+        await Tab.GetByLabel("User").FillAsync(user);
+        await Tab.GetByLabel("Password").FillAsync(password);
+        await Button("Log in").ClickAsync();
+    }
+
+    private static async Task<(IPlaywright, IBrowser)> LaunchAsync()
+    {
+        IPlaywright driver = await Playwright.CreateAsync();
+
+        // Every name under .test leads to this machine, as a name does after DNS rebinding.
+        string[] flags = ["--disable-gpu", "--no-proxy-server", "--host-resolver-rules=MAP *.test 127.0.0.1"];
+        return (driver, await driver.Chromium.LaunchAsync(new() { ExecutablePath = Chromium, Args = flags }));
+    }
+}
