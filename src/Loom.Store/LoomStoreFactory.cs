@@ -9,6 +9,7 @@ using Loom.Store.Duties;
 using Loom.Store.Events;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
+using Loom.Store.Pulse;
 using Loom.Store.Records;
 using Loom.Store.Replica;
 using Loom.Store.Tracing;
@@ -68,17 +69,13 @@ internal static class LoomStoreFactory
             }
 
             WarnAtStart(copy, node);
-            StoreReplica replica = new(
-                node,
-                machine,
-                copy,
-                () => Posix.FreeBytes(copy.DataDirectory),
-                metrics: new StoreMetrics(copy.Name, copy.DataDirectory)
-            )
+            StoreMetrics metrics = new(copy.Name, copy.DataDirectory);
+            StoreReplica replica = new(node, machine, copy, () => Posix.FreeBytes(copy.DataDirectory), metrics: metrics)
             {
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
             };
+            new PageAnswers(replica, metrics.Times).Register(node.Questions);
             replica.AnswerDoctor();
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;

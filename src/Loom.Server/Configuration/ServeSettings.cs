@@ -32,6 +32,9 @@ internal sealed record ServeSettings
     /// <summary>The JSON gateway.</summary>
     public bool EnableGateway { get; init; } = true;
 
+    /// <summary>The page at /loom.</summary>
+    public bool EnablePage { get; init; } = true;
+
     /// <summary>Origins whose pages may call; *: all.</summary>
     public IReadOnlyList<string> Cors { get; init; } = [];
 
@@ -119,6 +122,7 @@ internal sealed record ServeSettings
             ExtensiveMetrics = sources.OneOf("metrics", "basic", "extensive") == "extensive",
             Tracing = TracingSettings.Read(sources),
             EnableGateway = sources.IsOn("enable-grpc-gateway"),
+            EnablePage = sources.IsOn("enable-page"),
             Cors = Words(sources.Text("cors"), none: []),
             HostWhitelist = Words(sources.Text("host-whitelist"), none: ["*"]),
             MaxConcurrentStreams = sources.Number<int>("max-concurrent-streams"),

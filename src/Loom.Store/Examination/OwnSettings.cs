@@ -42,9 +42,9 @@ internal static class OwnSettings
             [nameof(options.AuthTokenTimeToLive)] = OptionText.Duration(options.AuthTokenTimeToLive),
             [nameof(options.PasswordCost)] = OptionText.Count(options.PasswordCost),
             [nameof(options.AuditRetentionBytes)] = OptionText.Count(options.AuditRetentionBytes),
-            [nameof(options.BackupSchedule)] = options.BackupSchedule ?? "",
-            [nameof(options.BackupDirectory)] = options.BackupDirectory ?? "",
-            [nameof(options.BackupKeyFile)] = options.BackupKeyFile ?? "",
+            [nameof(options.BackupSchedule)] = options.BackupSchedule,
+            [nameof(options.BackupDirectory)] = options.BackupDirectory,
+            [nameof(options.BackupKeyFile)] = options.BackupKeyFile,
         };
 
     /// <summary>The addresses of the peer port that other machines reach without a certificate.</summary>
