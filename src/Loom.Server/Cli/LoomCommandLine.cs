@@ -95,6 +95,7 @@ internal static class LoomCommandLine
                     RecoverCommand.Create(common),
                     CertsCommand.Create(context),
                     version,
+                    ManualCommand.Create(context),
                     ExplainCommand.Create(context),
                     .. others,
                 ]

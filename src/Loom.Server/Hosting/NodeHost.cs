@@ -7,7 +7,6 @@ using Loom.Server.Etcd;
 using Loom.Server.Metrics;
 using Loom.Shared;
 using Loom.Store;
-using Microsoft.Extensions.Hosting.Systemd;
 
 namespace Loom.Server.Hosting;
 
@@ -33,6 +32,7 @@ internal sealed class NodeHost
     private readonly ServeSettings settings;
     private readonly Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomStore>> open;
     private readonly TextWriter output;
+    private readonly ServiceManager systemd;
 
     /// <summary>Measures a stop.</summary>
     private readonly TimeProvider time;
@@ -48,6 +48,7 @@ internal sealed class NodeHost
         this.open = open;
         this.output = output;
         this.time = time ?? TimeProvider.System;
+        systemd = new ServiceManager(Say);
     }
 
     /// <summary>
@@ -226,6 +227,7 @@ internal sealed class NodeHost
 
     /// <summary>
     /// Ready = this member has just served a linearizable read: it knows a leader with a quorum, and it has caught up.
+    /// systemd hears READY then, or with the first line that says what the member waits for (decision 0046).
     /// </summary>
     private async Task AnnounceWhenReadyAsync(ILoomStore store, NodeServer server, CancellationToken stop)
     {
@@ -252,18 +254,17 @@ internal sealed class NodeHost
 
                 if (pace.TryTake(Environment.TickCount64))
                 {
-                    Say(WaitingFor(store.Status));
+                    // The quorum may need members that are started only when this start has returned.
+                    string waiting = WaitingFor(store.Status);
+                    systemd.Started(waiting);
+                    Say(waiting);
                 }
 
                 await Task.Delay(50, stop).ConfigureAwait(false);
             }
 
-            SystemdNotifier systemd = new();
-            if (systemd.IsEnabled)
-            {
-                systemd.Notify(ServiceState.Ready);
-            }
-
+            // Not the ready line: what the cluster can lose changes, and systemd would go on showing it.
+            systemd.Started($"serves {string.Join(' ', server.Addresses.Bound)}; loom status shows the cluster");
             await HearVotersAsync(store, stop).ConfigureAwait(false);
             Say(ReadyLine(store.Status, server.Addresses));
             if (await OpenClientPort.FindAsync(store, settings, stop).ConfigureAwait(false) is { } open)
@@ -296,12 +297,7 @@ internal sealed class NodeHost
     private async Task<int> StopAsync(ILoomStore store, NodeServer server)
     {
         Say("stopping: handing over, draining, closing");
-        SystemdNotifier systemd = new();
-        if (systemd.IsEnabled)
-        {
-            systemd.Notify(ServiceState.Stopping);
-        }
-
+        systemd.Stopping();
         server.Health.Stopping = true;
         Task limit = Task.Delay(StopLimit, time);
         Task end = HandOverAndEndAsync(store, server);

@@ -1,0 +1,27 @@
+# The settings of loom.service. Each key is a flag of `loom serve`: man loom-serve lists them all.
+# After a change: systemctl restart loom
+
+# The service may write below /var/lib/loom only. For another place, add ReadWritePaths= with `systemctl edit loom`.
+data-dir: /var/lib/loom/data
+
+# Without users or client certificates, any program that reaches this address can read and change all keys.
+listen-client-urls: http://127.0.0.1:2379
+
+# For a cluster, set these two BEFORE the first start. Without them, the first start forms a cluster of one.
+# Each member has its own name, and all have the same list: name@datacenter=url.
+#name: east1
+#initial-cluster:
+#  - east1@east=http://10.0.1.1:2380
+#  - west1@west=http://10.0.2.1:2380
+#  - south1@south=http://10.0.3.1:2380
+
+# By default Loom keeps all history, until the state reaches its quota.
+#auto-compaction-retention: 24h
+
+# TLS, with https:// in the URLs. The group loom must be able to read these files.
+#cert-file: /etc/loom/member.crt
+#key-file: /etc/loom/member.key
+#trusted-ca-file: /etc/loom/ca.crt
+#peer-cert-file: /etc/loom/member.crt
+#peer-key-file: /etc/loom/member.key
+#peer-trusted-ca-file: /etc/loom/ca.crt

@@ -1,0 +1,126 @@
+# Alert rules for Loom (docs/operate/alerts.md). Scrape each cluster as a job of its own, with "loom" in its name.
+# critical: clients fail now. warning: they will, if the cause stays. alerts.test.yml tests each rule.
+groups:
+  - name: loom
+    rules:
+      - alert: LoomClusterDown
+        expr: max by (job) (up{job=~".*loom.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus reaches no member of {{ $labels.job }}.
+          description: Run systemctl status loom on the members. If they run, check the network and the certificates of the scrape.
+
+      - alert: LoomMemberDown
+        expr: up{job=~".*loom.*"} == 0 and on (job) max by (job) (up) == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: Prometheus does not reach {{ $labels.instance }}.
+          description: Run loom status on another member. It says what the cluster can still lose.
+
+      - alert: LoomClusterHasNoLeader
+        expr: max by (job) (loom_raft_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No member of {{ $labels.job }} has a leader with a quorum.
+          description: Writes and linearizable reads fail. Run loom status, and bring back the voters that it names.
+
+      - alert: LoomMemberHasNoLeader
+        expr: loom_raft_has_leader == 0 and on (job) max by (job) (loom_raft_has_leader) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader, but other members have one."
+          description: Its clients cannot write, and their local reads grow stale. Check its network to the other members.
+
+      - alert: LoomPeerUnreachable
+        expr: count by (job, peer) (loom_raft_peer_connected == 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Members of {{ $labels.job }} have no connection to the member {{ $labels.peer }}.
+          description: Run loom status. Check that this member runs, and check its peer port and its certificate.
+
+      - alert: LoomLeaderChangesOften
+        expr: max by (job) (increase(loom_raft_leader_changes_total[15m])) > 4
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The leader of {{ $labels.job }} changed more than four times in 15 minutes.
+          description: Look for a slow disk or a network that loses packets. Set --election-timeout to ten round trips or more.
+
+      # Compared with the past, because members are scraped at different moments.
+      - alert: LoomMemberBehind
+        expr: loom_raft_applied_index < on (job) group_left () max by (job) (loom_raft_commit_index offset 2m)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than two minutes behind its cluster."
+          description: Its local reads are stale. Check its disk and its network. A new member may still be copying data.
+
+      - alert: LoomWritesFail
+        expr: sum by (job, instance) (rate(loom_store_writes_failed_total[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Writes through {{ $labels.instance }} keep failing.
+          description: They were not applied, or their outcome is unknown. Run loom status, and read the log of this member.
+
+      - alert: LoomWritesSlow
+        expr: histogram_quantile(0.99, rate(loom_store_write_duration_seconds_bucket[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: One write in a hundred through {{ $labels.instance }} takes more than a second.
+          description: Compare the flush times and the round trips on the dashboard.
+
+      - alert: LoomDiskSlow
+        expr: histogram_quantile(0.99, rate(loom_log_flush_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: One flush in a hundred on {{ $labels.instance }} takes more than 250 ms.
+          description: Each write waits for flushes. Give the data directory a faster disk, or one of its own.
+
+      - alert: LoomQuotaNearlyReached
+        expr: max by (job) (loom_store_size_in_use_bytes / (loom_store_quota_bytes > 0)) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The state of {{ $labels.job }} uses more than 80 % of its quota.
+          description: At the quota, puts are refused. Delete keys, set --auto-compaction-retention, or raise --quota-backend-bytes.
+
+      - alert: LoomAlarm
+        expr: max by (job, kind) (loom_store_alarms) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The alarm {{ $labels.kind }} is active in {{ $labels.job }}.
+          description: Puts are refused. Run loom status, which names the member and says what to do.
+
+      # -1 means that the free space is not known.
+      - alert: LoomDiskNearlyFull
+        expr: (loom_store_disk_free_bytes >= 0) < 1e9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} has less than 1 GB free.
+          description: Free space on the file system of the data directory, or enlarge it.
+
+      - alert: LoomDiskFull
+        expr: loom_raft_paused == 1 or loom_store_refuses_puts == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses puts because disk space is short."
+          description: Free space on the file system of the data directory. Never delete files inside that directory.
+
+      - alert: LoomOpenFilesNearLimit
+        expr: process_open_fds / process_max_fds > 0.7 and on (job, instance) loom_raft_term
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 70 % of its file descriptors."
+          description: Near the limit, the member refuses new clients. Raise LimitNOFILE=, or find the client that leaks connections.

@@ -1,0 +1,94 @@
+"""The NuGet packages and the tool: opened, installed from a local feed, and run."""
+import os
+import re
+import zipfile
+from pathlib import Path
+from xml.etree import ElementTree
+
+from support import PACKAGING, REPOSITORY, Case, free_ports, run
+
+LIBRARIES = ["Loom.AspNetCore", "Loom.Extensions", "Loom.Orleans", "Loom.Raft", "Loom.Store", "Loom.Testing"]
+RESTORED = os.environ.get("NUGET_PACKAGES") or Path.home() / ".nuget/packages"
+
+# The build of the tests has run the formatter and the analyzers.
+QUICK = os.environ | {"CI": "false", "RunAnalyzers": "false"}
+
+
+def opened(feed, name, kind="nupkg"):
+    (file,) = feed.glob(f"{name}.[0-9]*.{kind}")
+    with zipfile.ZipFile(file) as archive:
+        files = {entry: archive.read(entry) for entry in archive.namelist()}
+    return files, ElementTree.fromstring(files[f"{name}.nuspec"]).find("{*}metadata")
+
+
+class Packages(Case):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.feed = cls.folder / "feed"
+        run(PACKAGING / "nuget/build", cls.feed, env=QUICK, limit=1200)
+
+    def test_each_package_has_its_own_readme_an_icon_tags_and_symbols(self):
+        self.assertEqual(len(list(self.feed.glob("*.nupkg"))), len(list(REPOSITORY.glob("src/*/*.csproj"))))
+        tags = set()
+        for name in [*LIBRARIES, "loom"]:
+            files, about = opened(self.feed, name)
+            readme = files[about.findtext("{*}readme")].decode()
+            self.assertEqual(readme.splitlines()[0], f"# {name}")
+            self.assertNotRegex(readme, r"\]\((?!https:)", "a relative link leads nowhere on a feed's page")
+            self.assertEqual(files[about.findtext("{*}icon")][:4], b"\x89PNG")
+            self.assertEqual(about.findtext("{*}license"), "Apache-2.0")
+            self.assertIn("Loom", about.findtext("{*}description"))
+            self.assertRegex(about.find("{*}repository").get("commit"), "^[0-9a-f]{40}$")
+            self.assertNotIn(about.findtext("{*}tags"), tags)
+            tags.add(about.findtext("{*}tags"))
+            symbols, _ = opened(self.feed, name, "snupkg")
+            self.assertIn(f"{name}.pdb", map(os.path.basename, symbols))
+
+    def test_the_samples_of_the_readmes_compile_against_the_packages(self):
+        project = self.folder / "samples"
+        project.mkdir()
+        for number, name in enumerate(LIBRARIES):
+            (code,) = re.findall(r"(?s)```csharp\n(.*?)```", opened(self.feed, name)[0]["README.md"].decode())
+            usings, body = code.split("\n\n", 1)
+            (project / f"{name}.cs").write_text(f"{usings}\nclass Sample{number} {{ async Task Run() {{\n{body}}} }}")
+        version = opened(self.feed, "Loom.Store")[1].findtext("{*}version")
+        references = "".join(f'<PackageReference Include="{name}" Version="{version}" />' for name in LIBRARIES)
+        (project / "samples.csproj").write_text(
+            f"""<Project Sdk="Microsoft.NET.Sdk.Web">
+              <PropertyGroup>
+                <TargetFramework>net10.0</TargetFramework><OutputType>Library</OutputType>
+                <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>
+                <RestoreSources>{self.feed}</RestoreSources><RestorePackagesPath>{self.folder}/restored</RestorePackagesPath>
+                <RestoreFallbackFolders>{RESTORED}</RestoreFallbackFolders>
+              </PropertyGroup>
+              <ItemGroup>{references}</ItemGroup>
+            </Project>"""
+        )
+        run("dotnet", "build", project, "-v", "q", env=QUICK)
+
+    def test_the_tool_installs_and_serves(self):
+        files, _ = opened(self.feed, "loom")
+        self.assertIn("tools/net10.0/any/loom.dll", files, "one package for all systems")
+        tools = self.folder / "tools"
+        own_cache = os.environ | {"NUGET_PACKAGES": str(self.folder / "cache")}
+        run("dotnet", "tool", "install", "loom", "--tool-path", tools, "--source", self.feed, cwd=self.folder, env=own_cache)
+        client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
+        urls = ["--listen-client-urls", client, "--initial-cluster", f"default={peer}"]
+        self.wait_for(self.start(tools / "loom", "serve", *urls, cwd=self.folder), "loom: ready")
+        loom = [tools / "loom", "--endpoints", client, "--timeout", "2m"]
+        run(*loom, "put", "greeting", "hello")
+        self.assertIn("hello", run(*loom, "get", "greeting"))
+
+    def test_with_a_remote_the_symbols_link_to_the_sources(self):
+        """Packs the last commit, in a clone whose remote is never called."""
+        clone, remote = self.folder / "clone", "github.com/OWNER/REPOSITORY"
+        commit = run("git", "-C", REPOSITORY, "rev-parse", "HEAD").strip()
+        run("git", "clone", "-q", REPOSITORY, clone)
+        run("git", "-C", clone, "remote", "set-url", "origin", f"https://{remote}.git")
+        run("dotnet", "pack", "src/Loom.Raft", "-o", "feed", "-p:ContinuousIntegrationBuild=true", cwd=clone, env=QUICK)
+        _, about = opened(clone / "feed", "Loom.Raft")
+        self.assertEqual(about.find("{*}repository").get("url"), f"https://{remote}.git")
+        symbols, _ = opened(clone / "feed", "Loom.Raft", "snupkg")
+        link = f'{{"/_/*":"https://raw.githubusercontent.com/OWNER/REPOSITORY/{commit}/*"}}'
+        self.assertTrue(link.encode() in symbols["lib/net10.0/Loom.Raft.pdb"], f"the symbols lack {link}")

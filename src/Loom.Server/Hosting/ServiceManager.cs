@@ -1,0 +1,28 @@
+using System.Net.Sockets;
+using Microsoft.Extensions.Hosting.Systemd;
+
+namespace Loom.Server.Hosting;
+
+/// <summary>Tells systemd how the node is, if systemd started it. A message that fails costs a warning, not the node.</summary>
+/// <param name="say">Writes a line for the operator.</param>
+internal sealed class ServiceManager(Action<string> say)
+{
+    private readonly SystemdNotifier systemd = new();
+
+    /// <summary>Ends <c>systemctl start</c>, and sets the line of <c>systemctl status</c>. May be repeated.</summary>
+    public void Started(string status) => Send(new ServiceState("READY=1\nSTATUS=" + status.ReplaceLineEndings(" ")));
+
+    public void Stopping() => Send(new ServiceState("STOPPING=1\nSTATUS=stopping"));
+
+    private void Send(ServiceState state)
+    {
+        try
+        {
+            systemd.Notify(state);
+        }
+        catch (SocketException exception)
+        {
+            say($"warning: the node cannot tell systemd its state through NOTIFY_SOCKET: {exception.Message}");
+        }
+    }
+}
