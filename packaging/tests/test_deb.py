@@ -152,6 +152,7 @@ class Installed(Case):
         for command in ["put greeting hello", "backup --force /root/backup", "status"]:
             eventually(lambda: sh(f"{loom} {command}"))
         self.assertIn("process_open_fds", self.machine.beside("curl", "-fsk", "https://127.0.0.1:12379/metrics"))
+        # What it finds depends on the host. It is here for the calls that it lets the members make.
         sh(f"{loom} doctor", expect=None)
 
         sh(f"systemctl stop {' '.join(members)}")

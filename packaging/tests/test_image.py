@@ -28,6 +28,8 @@ class Image(Case):
         tag = cls.entry["annotations"]["org.opencontainers.image.ref.name"]
         run("umoci", "unpack", "--image", f"{layout}:{tag}", cls.folder / "bundle")
         cls.root = cls.folder / "bundle/rootfs"
+        # A container runtime gives this file.
+        (cls.root / "etc/hosts").write_text("127.0.0.1 localhost\n")
 
     def test_it_says_how_to_run_it(self):
         expected = {

@@ -3,6 +3,7 @@ import json
 import re
 import urllib.parse
 import urllib.request
+import uuid
 
 from support import PACKAGING, Case, end, eventually, free_ports, node, require, run
 
@@ -57,7 +58,7 @@ class Monitoring(Case):
         *ports, own = (f"127.0.0.1:{port}" for port in free_ports(2 * len(places) + 1))
         clients, peers = ports[::2], ports[1::2]
         cluster = ",".join(f"m{n}@{place}=http://{peers[n]}" for n, place in enumerate(places))
-        common = [node(), "serve", "--initial-cluster", cluster, "--quota-backend-bytes", "300000", "--autopilot-patience", "0s"]
+        common = [node(), "serve", "--initial-cluster", cluster, "--quota-backend-bytes", "100000", "--autopilot-patience", "0s"]
         members = [
             self.start(*common, "--name", f"m{n}", "--data-dir", self.folder / f"m{n}", "--listen-client-urls", f"http://{client}")
             for n, client in enumerate(clients)
@@ -93,7 +94,12 @@ class Monitoring(Case):
             self.assertTrue(self.ask(f"label/{label}/values", **{"match[]": selector}))
 
         # Two metrics have no series until something goes wrong. A full store takes no puts, but deletes.
-        eventually(lambda: "LOOM" in run(*loom, "put", "large", "x" * 100_000, expect=None) and "NOSPACE" in run(*loom, "status", expect=None))
+        def fill():
+            # Each put is less than a tenth of the quota: a larger one is refused without an alarm.
+            run(*loom, "put", uuid.uuid4(), "x" * 8000, expect=None)
+            return self.ask("query", query="loom_store_alarms")["result"]
+
+        eventually(fill)
         self.wait_for_alerts("LoomAlarm")
         end(members[1])
         end(members[2])

@@ -23,7 +23,12 @@ internal sealed class ManualPages(Command root, string date)
         (ExitCode.NoQuorum, "The cluster has no leader with a quorum."),
         (ExitCode.Unreachable, "No member was reached."),
         (ExitCode.OutcomeUnknown, "The write may have been applied. Read the key before you repeat it."),
+        (8, "loom doctor has found something that needs attention."),
         (ExitCode.Unhealthy, "The cluster is not healthy."),
+        (75, "loom lock did not get the lock."),
+        (76, "loom lock lost the lock while its program ran."),
+        (126, "loom lock could not start its program."),
+        (127, "loom lock did not find its program."),
         (ExitCode.Interrupted, "A signal ended the command."),
     ];
 
@@ -31,6 +36,10 @@ internal sealed class ManualPages(Command root, string date)
     public IEnumerable<(string File, string Text)> All() => Pages(root, Program, []);
 
     private static string PageOf(string path) => path.Replace(' ', '-');
+
+    /// <summary>The first sentence of its description.</summary>
+    private static string Summary(Command command) =>
+        (command.Description ?? "").Split([". ", "; ", " (", "\n"], StringSplitOptions.None)[0];
 
     private static string Synopsis(Command command, string path)
     {
@@ -70,7 +79,7 @@ internal sealed class ManualPages(Command root, string date)
         bool takesValue = option.ValueType != typeof(bool) && option.Arity.MaximumNumberOfValues > 0;
         string names = string.Join(", ", option.Aliases.Where(alias => alias.StartsWith('-')).Prepend(option.Name));
         string byDefault =
-            takesValue && option.HasDefaultValue && option.GetDefaultValue() is (string or IFormattable) and var value
+            takesValue && option.HasDefaultValue && option.GetDefaultValue() is (string { Length: > 0 } or IFormattable) and var value
                 ? string.Create(CultureInfo.InvariantCulture, $" [default: {value}]")
                 : "";
         return (
@@ -117,8 +126,7 @@ internal sealed class ManualPages(Command root, string date)
     private string Page(Command command, string path, string[] above)
     {
         string description = command.Description ?? "";
-        string summary = description.Split([". ", " (", "\n"], StringSplitOptions.None)[0];
-        Roff page = new(PageOf(path), date, $"Loom {NodeVersion.Text}", summary);
+        Roff page = new(PageOf(path), date, $"Loom {NodeVersion.Text}", Summary(command));
         page.Section("SYNOPSIS");
         page.Paragraph(Synopsis(command, path));
         if (path == Program + " serve")
@@ -156,7 +164,7 @@ internal sealed class ManualPages(Command root, string date)
         Items(
             page,
             "COMMANDS",
-            command.Subcommands.Where(c => !c.Hidden).Select(c => ($"{PageOf(path)}-{c.Name}(1)", "", c.Description))
+            command.Subcommands.Where(c => !c.Hidden).Select(c => ($"{PageOf(path)}-{c.Name}(1)", "", (string?)Summary(c)))
         );
         Items(page, "ARGUMENTS", command.Arguments.Where(a => !a.Hidden).Select(a => (NameOf(a), "", a.Description)));
         Items(page, "OPTIONS", command.Options.Where(o => !o.Hidden).Select(Describe));

@@ -21,10 +21,16 @@ internal sealed class Roff
 
     public void Section(string title) => page.Append(".SH ").Append(Escape(title)).Append('\n');
 
+    /// <summary>Keeps the lines of the text, which may be an example.</summary>
     public void Paragraph(string text)
     {
-        page.Append(".PP\n");
-        Line(text);
+        string before = ".PP\n";
+        foreach (string line in text.ReplaceLineEndings("\n").Split('\n'))
+        {
+            page.Append(before);
+            Line(line);
+            before = ".br\n";
+        }
     }
 
     /// <summary>A term in bold, what follows it in italics, and its explanation below.</summary>
@@ -58,7 +64,7 @@ internal sealed class Roff
     private void Line(string text)
     {
         // Long lists, such as one of members, may break after their commas.
-        string line = Escape(text.Trim()).Replace(",", ",\\:", StringComparison.Ordinal);
+        string line = Escape(text.TrimEnd()).Replace(",", ",\\:", StringComparison.Ordinal);
         page.Append(line is "" or ['.', ..] ? "\\&" : "").Append(line).Append('\n');
     }
 }

@@ -44,14 +44,14 @@ internal sealed class ManualTests
     public void A_help_text_stays_text() =>
         Assert.That(
             Pages(new Command("get", ".loom\\x\n.y \u2026"))["loom-get.1"],
-            Does.Contain("\n\\&.loom\\ex .y \\[u2026]\n")
+            Does.Contain("\n\\&.loom\\ex\n.br\n\\&.y \\[u2026]\n")
         );
 
     [Test]
     public void Each_exit_code_is_explained() =>
         Assert.That(
             ManualPages.ExitCodes.Select(exit => exit.Code),
-            Is.EquivalentTo(typeof(ExitCode).GetFields().Select(field => field.GetRawConstantValue()))
+            Is.SupersetOf(typeof(ExitCode).GetFields().Select(field => field.GetRawConstantValue()))
         );
 
     private static Dictionary<string, string> Pages(params Command[] commands)
