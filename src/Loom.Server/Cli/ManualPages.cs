@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using Loom.Server.Configuration;
-using Loom.Server.Errors;
 using Loom.Server.Health;
 
 namespace Loom.Server.Cli;
@@ -12,25 +11,6 @@ namespace Loom.Server.Cli;
 internal sealed class ManualPages(Command root, string date)
 {
     private const string Program = "loom";
-
-    public static IReadOnlyList<(int Code, string Meaning)> ExitCodes { get; } =
-    [
-        (ExitCode.Ok, "The command succeeded."),
-        (ExitCode.Failure, "The command failed. The message says why, and what to do."),
-        (ExitCode.Usage, "The command line or a setting is wrong."),
-        (ExitCode.NotFound, "What the command names does not exist."),
-        (ExitCode.CompareFailed, "A condition did not hold."),
-        (ExitCode.NoQuorum, "The cluster has no leader with a quorum."),
-        (ExitCode.Unreachable, "No member was reached."),
-        (ExitCode.OutcomeUnknown, "The write may have been applied. Read the key before you repeat it."),
-        (8, "loom doctor has found something that needs attention."),
-        (ExitCode.Unhealthy, "The cluster is not healthy."),
-        (75, "loom lock did not get the lock."),
-        (76, "loom lock lost the lock while its program ran."),
-        (126, "loom lock could not start its program."),
-        (127, "loom lock did not find its program."),
-        (ExitCode.Interrupted, "A signal ended the command."),
-    ];
 
     /// <summary>The name and the text of each file, all of section 1.</summary>
     public IEnumerable<(string File, string Text)> All() => Pages(root, Program, []);
@@ -146,7 +126,7 @@ internal sealed class ManualPages(Command root, string date)
             Items(
                 page,
                 "EXIT STATUS",
-                ExitCodes.Select(exit => (exit.Code.ToString(CultureInfo.InvariantCulture), "", (string?)exit.Meaning))
+                ExplainCommand.ExitCodes.Select(exit => (exit.Code, "", (string?)exit.Cause))
             );
         }
         else

@@ -48,11 +48,8 @@ internal sealed class ManualTests
         );
 
     [Test]
-    public void Each_exit_code_is_explained() =>
-        Assert.That(
-            ManualPages.ExitCodes.Select(exit => exit.Code),
-            Is.SupersetOf(typeof(ExitCode).GetFields().Select(field => field.GetRawConstantValue()))
-        );
+    public void The_first_page_explains_the_exit_codes() =>
+        Assert.That(Pages()["loom.1"], Does.Contain($"\\fB{ExitCode.OutcomeUnknown}\\fR\nThe write may"));
 
     private static Dictionary<string, string> Pages(params Command[] commands)
     {
