@@ -36,6 +36,7 @@ class Machine:
             lack("systemd needs a cgroup2 file system that can be written")
         own = Path("/proc/self/cgroup").read_text().split("0::/")[1].splitlines()[0]
         run("mmdebstrap", "--variant=essential", "--include=systemd", "bookworm", root, limit=900)
+        self.write("/etc/hosts", "127.0.0.1 localhost\n")
         self.group = Path(groups[0], own, f"loom-test-{os.getpid()}")
         self.group.mkdir()
         self.unshare = None
@@ -52,7 +53,11 @@ class Machine:
 
     def run(self, script, **options):
         path = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
-        return run("nsenter", "--all", "-t", self.init, "env", "-i", path, "sh", "-ec", script, **options).strip()
+        shell = ["nsenter", "--all", "-t", self.init, "env", "-i", path, "sh", "-ec"]
+        try:
+            return run(*shell, script, **options).strip()
+        except AssertionError as error:
+            raise AssertionError(f"{error}{run(*shell, 'journalctl -n 10 -o cat', expect=None)}") from None
 
     def beside(self, *command):
         """Runs a program of the host in the machine's network."""

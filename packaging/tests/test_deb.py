@@ -10,7 +10,8 @@ from pathlib import Path
 from machine import Machine
 from support import PACKAGING, Case, eventually, node, require, run
 
-MAINTAINER = {"DEBFULLNAME": "Test Packager", "DEBEMAIL": "packager@debian.org"}
+# The default compression, xz, would take most of the time.
+BUILD = {"DEBEMAIL": "packager@example.org", "DPKG_DEB_COMPRESSOR_TYPE": "gzip", "DPKG_DEB_COMPRESSOR_LEVEL": "1"}
 
 
 @functools.cache
@@ -18,7 +19,7 @@ def package(*version):
     require("dh")
     folder = tempfile.mkdtemp(prefix="loom-deb-")
     unittest.addModuleCleanup(shutil.rmtree, folder)
-    return Path(run(PACKAGING / "deb/build", folder, *version, env=os.environ | MAINTAINER).splitlines()[-1])
+    return Path(run(PACKAGING / "deb/build", folder, *version, env=os.environ | BUILD).splitlines()[-1])
 
 
 class Contents(Case):
@@ -62,7 +63,7 @@ class Contents(Case):
 class Installed(Case):
     @classmethod
     def setUpClass(cls):
-        require("mmdebstrap", "unshare", "nsenter", "pgrep", "etcdctl", root=True)
+        require("mmdebstrap", "unshare", "nsenter", "pgrep", "curl", root=True)
         super().setUpClass()
         cls.machine = Machine(cls.folder / "root")
         cls.addClassCleanup(cls.machine.close)
@@ -73,7 +74,7 @@ class Installed(Case):
     def setUp(self):
         self.sh = self.machine.run
         self.addCleanup(self.sh, "systemctl stop 'loom*'; dpkg --purge loom; rm -rf /var/lib/loom /etc/loom")
-        self.addCleanup(self.sh, "rm -rf /etc/systemd/system/loom*")
+        self.addCleanup(self.sh, "rm -rf /etc/systemd/system/loom*; systemctl reset-failed")
         self.installing = self.sh("dpkg -i /root/snapshot.deb")
 
     def shown(self, name, unit="loom"):
@@ -119,7 +120,7 @@ class Installed(Case):
         eventually(lambda: (self.shown("NRestarts"), self.shown("SubState")) == ("1", "running"))
         self.sh("echo 'nmae: east1' >>/etc/loom/loom.yaml")
         self.sh("systemctl restart loom", expect=1)
-        self.assertEqual(self.shown("SubState"), "failed")
+        eventually(lambda: self.shown("SubState") == "failed")
         eventually(lambda: "did you mean name?" in self.sh("journalctl -u loom"))
 
     def test_a_cluster_with_tls_and_users_forms_and_restarts_one_start_after_the_other(self):
@@ -144,14 +145,20 @@ class Installed(Case):
 
         sh("systemctl daemon-reload")
         start_one_after_the_other()
-        to = ["--endpoints=https://127.0.0.1:12379", "--insecure-skip-tls-verify", "--command-timeout=120s"]
-        etcdctl = functools.partial(self.machine.beside, "etcdctl", "--dial-timeout=120s", *to)
-        eventually(lambda: "root" in etcdctl("user", "list") or not etcdctl("user", "add", "root:secret"))
-        eventually(lambda: etcdctl("--user=root:secret", "auth", "enable"))
-        loom = f"loom {' '.join(to)} --user root:secret"
+        curl = functools.partial(self.machine.beside, "curl", "--silent", "--insecure", "--noproxy", "*")
+        url = "https://127.0.0.1:12379"
+
+        def enable_users():
+            curl(f"{url}/v3/auth/user/add", "-d", '{"name": "root", "password": "secret"}')
+            curl(f"{url}/v3/auth/user/grant", "-d", '{"user": "root", "role": "root"}')
+            curl(f"{url}/v3/auth/enable", "-d", "{}")
+            return "user name is empty" in curl(f"{url}/v3/kv/range", "-d", '{"key": "YQ=="}')
+
+        eventually(enable_users)
+        loom = f"loom --endpoints {url} --insecure-skip-tls-verify --user root:secret"
         for command in ["put greeting hello", "backup --force /root/backup", "status"]:
             eventually(lambda: sh(f"{loom} {command}"))
-        self.assertIn("process_open_fds", self.machine.beside("curl", "-fsk", "https://127.0.0.1:12379/metrics"))
+        self.assertIn("process_open_fds", curl(f"{url}/metrics"))
         # What it finds depends on the host. It is here for the calls that it lets the members make.
         sh(f"{loom} doctor", expect=None)
 
