@@ -70,7 +70,9 @@ internal static class ExplainCommand
             }
             else
             {
-                session.Data.Records("errors", [.. LoomError.All.Select(Of)], Fill, ["CODE", "TITLE"], e => [e.Code, e.Title]);
+                session.Data.Records("errors", [.. LoomError.All.Select(Of)], Fill, ["CODE", "TITLE"], e =>
+                    [e.Code, e.Title]
+                );
             }
 
             return Task.FromResult(ExitCode.Ok);

@@ -59,7 +59,9 @@ internal sealed class ManualPages(Command root, string date)
         bool takesValue = option.ValueType != typeof(bool) && option.Arity.MaximumNumberOfValues > 0;
         string names = string.Join(", ", option.Aliases.Where(alias => alias.StartsWith('-')).Prepend(option.Name));
         string byDefault =
-            takesValue && option.HasDefaultValue && option.GetDefaultValue() is (string { Length: > 0 } or IFormattable) and var value
+            takesValue
+            && option.HasDefaultValue
+            && option.GetDefaultValue() is (string { Length: > 0 } or IFormattable) and var value
                 ? string.Create(CultureInfo.InvariantCulture, $" [default: {value}]")
                 : "";
         return (
@@ -123,11 +125,7 @@ internal sealed class ManualPages(Command root, string date)
 
         if (command == root)
         {
-            Items(
-                page,
-                "EXIT STATUS",
-                ExplainCommand.ExitCodes.Select(exit => (exit.Code, "", (string?)exit.Cause))
-            );
+            Items(page, "EXIT STATUS", ExplainCommand.ExitCodes.Select(exit => (exit.Code, "", (string?)exit.Cause)));
         }
         else
         {
@@ -144,7 +142,9 @@ internal sealed class ManualPages(Command root, string date)
         Items(
             page,
             "COMMANDS",
-            command.Subcommands.Where(c => !c.Hidden).Select(c => ($"{PageOf(path)}-{c.Name}(1)", "", (string?)Summary(c)))
+            command
+                .Subcommands.Where(c => !c.Hidden)
+                .Select(c => ($"{PageOf(path)}-{c.Name}(1)", "", (string?)Summary(c)))
         );
         Items(page, "ARGUMENTS", command.Arguments.Where(a => !a.Hidden).Select(a => (NameOf(a), "", a.Description)));
         Items(page, "OPTIONS", command.Options.Where(o => !o.Hidden).Select(Describe));
