@@ -50,6 +50,9 @@ internal static class ExplainCommand
         Exit(ExitCode.Interrupted, "interrupted", "Ctrl-C ended the command.", "Check whether a write was applied."),
     ];
 
+    /// <summary>Each exit code and what it means, for the man page.</summary>
+    public static IEnumerable<(string Code, string Cause)> ExitCodes => Exits.Select(exit => (exit.Code, exit.Cause));
+
     private static Explanation[] Listed => [.. LoomError.All.Select(Of), .. Checks.All.Select(Of)];
 
     public static Command Create(CommandLineOptions common)

@@ -116,6 +116,7 @@ internal static class LoomCommandLine
                     ContextCommands.Create(common, context),
                     CompletionCommand.Create(context),
                     version,
+                    ManualCommand.Create(context),
                     ExplainCommand.Create(common),
                     .. others,
                 ]
