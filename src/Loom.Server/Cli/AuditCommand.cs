@@ -57,7 +57,10 @@ internal static class AuditCommand
         using AsyncServerStreamingCall<ReadAuditResponse> stream = await session
             .Client.StreamAsync((invoker, options) => new Audit.AuditClient(invoker).Read(request, options))
             .ConfigureAwait(false);
-        while (!session.Context.IsOutputClosed() && await session.Client.NextAsync(stream).ConfigureAwait(false) is { } response)
+        while (
+            !session.Context.IsOutputClosed()
+            && await session.Client.NextAsync(stream).ConfigureAwait(false) is { } response
+        )
         {
             foreach (AuditEntry record in response.Records)
             {

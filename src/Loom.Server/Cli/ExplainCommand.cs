@@ -37,7 +37,12 @@ internal static class ExplainCommand
             "Read the key before you write again."
         ),
         Exit(ExitCode.Warning, "warning", "loom doctor has found something that needs care.", "Follow its fixes."),
-        Exit(ExitCode.Unhealthy, "unhealthy", "A member has failed or has not caught up, or loom doctor has a critical finding.", "Run loom doctor, and read the member's log."),
+        Exit(
+            ExitCode.Unhealthy,
+            "unhealthy",
+            "A member has failed or has not caught up, or loom doctor has a critical finding.",
+            "Run loom doctor, and read the member's log."
+        ),
         Exit(ExitCode.LockBusy, "lock not free", "loom lock gave up waiting, and ran no command.", "Try again later."),
         Exit(
             ExitCode.LockLost,
@@ -61,7 +66,8 @@ internal static class ExplainCommand
         {
             Arity = ArgumentArity.ZeroOrOne,
             HelpName = "code",
-            Description = "an error such as LOOM1007, a finding such as disk-low, or an exit code such as 5; without it: a list",
+            Description =
+                "an error such as LOOM1007, a finding such as disk-low, or an exit code such as 5; without it: a list",
         };
         code.CompletionSources.Add(_ => Listed.Select(one => one.Code));
         Command command = new("explain", "Explain an error code, a finding of the doctor, or an exit code") { code };
@@ -74,9 +80,7 @@ internal static class ExplainCommand
             }
             else
             {
-                session.Data.Records("errors", Listed, Fill, ["CODE", "TITLE"], e =>
-                    [e.Code, e.Title]
-                );
+                session.Data.Records("errors", Listed, Fill, ["CODE", "TITLE"], e => [e.Code, e.Title]);
             }
 
             return Task.FromResult(ExitCode.Ok);
@@ -85,11 +89,19 @@ internal static class ExplainCommand
     }
 
     private static Explanation Find(string asked) =>
-        (ErrorText.Find(asked) is { } error ? Of(error) : Checks.Find(asked) is { } check ? Of(check) : Array.Find(Exits, exit => exit.Code == asked))
+        (
+            ErrorText.Find(asked) is { } error ? Of(error)
+            : Checks.Find(asked) is { } check ? Of(check)
+            : Array.Find(Exits, exit => exit.Code == asked)
+        )
         ?? throw new CommandException(
             ExitCode.NotFound,
             $"there is no error code {asked}",
-            (Spelling.Nearest(asked.ToUpperInvariant(), LoomError.All.Select(e => e.Name)) ?? Spelling.Nearest(asked, Checks.All.Select(one => one.Code))) is { } near
+            (
+                Spelling.Nearest(asked.ToUpperInvariant(), LoomError.All.Select(e => e.Name))
+                ?? Spelling.Nearest(asked, Checks.All.Select(one => one.Code))
+            )
+                is { } near
                 ? $"did you mean {near}?"
                 : "loom explain lists the codes"
         );

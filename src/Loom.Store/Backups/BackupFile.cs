@@ -61,7 +61,12 @@ internal static class BackupFile
     /// <summary>Reads a backup to its end, and checks every byte and every record of it.</summary>
     /// <exception cref="LoomException">Corruption: it is damaged. CannotOpen: the keys do not fit, or a newer version
     /// made it.</exception>
-    public static InspectedBackup Inspect(string path, LoomBackupKeys? keys, Action<long>? read, CancellationToken cancellationToken)
+    public static InspectedBackup Inspect(
+        string path,
+        LoomBackupKeys? keys,
+        Action<long>? read,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
