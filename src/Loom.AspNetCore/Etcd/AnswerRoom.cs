@@ -66,6 +66,29 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
     public Task<T> WriteAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> write) =>
         HoldAsync(context, needed, bytes => write(bytes).AsTask());
 
+    /// <summary>For an answer that is in memory already, and so must not wait. False: there is no room now.</summary>
+    public bool TryHold(HttpResponse response, long needed)
+    {
+        if (needed <= SmallBytes)
+        {
+            return true;
+        }
+
+        Place place = new(this);
+        response.OnCompleted(static place => ((Place)place).LeaveAsync(), place);
+        return place.TryTake(Copies * needed);
+    }
+
+    private bool TryTake(long needed)
+    {
+        lock (gate)
+        {
+            bool isFree = line.Count == 0 && Fits(needed);
+            taken += isFree ? needed : 0;
+            return isFree;
+        }
+    }
+
     private async Task<T> HoldAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> make)
     {
         Place place = new(this);
@@ -122,9 +145,8 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
         Turn turn;
         lock (gate)
         {
-            if (line.Count == 0 && Fits(needed))
+            if (TryTake(needed))
             {
-                taken += needed;
                 return;
             }
 
@@ -225,6 +247,13 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
             Set(0);
             await room.TakeAsync(needed, cancellationToken).ConfigureAwait(false);
             Set(needed);
+        }
+
+        public bool TryTake(long needed)
+        {
+            bool isTaken = room.TryTake(needed);
+            Set(isTaken ? needed : 0);
+            return isTaken;
         }
 
         /// <summary>The client has the answer, or has gone.</summary>

@@ -4,7 +4,7 @@ namespace Loom.Server.Etcd;
 
 /// <summary>
 /// What requests may cost in memory, one of them and all that are being read. A caller needs no password to send a
-/// request, and two bytes of it can become an object of a hundred. gRPC and the JSON gateway share the room.
+/// request, and two bytes of it can become an object of a hundred. gRPC, the JSON gateway and the page share the room.
 /// </summary>
 /// <param name="maxJsonBytes">Bytes of one request's text as JSON. gRPC has a limit of its own for a message.</param>
 /// <param name="maxParts">Parts of one request: fields of protobuf, or values of JSON.</param>
@@ -43,6 +43,9 @@ internal sealed class RequestRoom(int maxJsonBytes, int maxParts, ByteRoom room)
         int parts = (int)Math.Min(int.MaxValue, PlainParts + ((long)limits.MaxTxnOperations * PartsPerOperation));
         return new RequestRoom(bytes, parts, ByteRoom.OfMemory(PartOfMemory, LargestAtATime * Cost(bytes, parts)));
     }
+
+    /// <summary>The same room, with other limits for one request.</summary>
+    public RequestRoom With(int jsonBytes, int parts) => new(jsonBytes, parts, room);
 
     /// <summary>Makes what a request holds fit its cost as it grows. False: there is no room.</summary>
     public bool TryGrow(ref long held, long bytes, int parts) => room.TryGrow(ref held, Cost(bytes, parts));

@@ -42,7 +42,7 @@ internal sealed class HostedApi : IAsyncDisposable
         routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, room));
         if (host.GetRequiredService<IOptionsMonitor<LoomPageOptions>>().Get(endpoint.Key) is { Enabled: true } page)
         {
-            LoomPage.Map(routes, store, [.. page.Hosts]);
+            LoomPage.Map(routes, store, [.. page.Hosts], room);
         }
 
         served = [.. routes.DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>()];

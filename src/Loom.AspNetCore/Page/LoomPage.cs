@@ -1,8 +1,10 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Grpc.Core;
 using Loom.Server.Etcd;
+using Loom.Server.Etcd.Gateway;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Page;
@@ -18,6 +20,8 @@ internal sealed class LoomPage
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly Channel<bool> turns = Channel.CreateBounded<bool>(CallsAtOnce);
+    private readonly RequestRoom requests;
+    private readonly AnswerRoom answers;
     private readonly Callers callers;
     private readonly ILoomStore anonymous;
     private readonly PageGuard guard;
@@ -26,8 +30,10 @@ internal sealed class LoomPage
     private readonly PageLists lists;
     private readonly PageActions actions;
 
-    private LoomPage(IServiceProvider services, ILoomStore store, IReadOnlyCollection<string> hosts)
+    private LoomPage(IServiceProvider services, ILoomStore store, IReadOnlyCollection<string> hosts, RequestRoom room)
     {
+        requests = PageCall.Within(room);
+        answers = services.GetRequiredService<AnswerRoom>();
         ILogger log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Server.Page");
         callers = services.GetRequiredService<Callers>();
         anonymous = store.As(LoomIdentity.Anonymous);
@@ -46,11 +52,17 @@ internal sealed class LoomPage
     /// <param name="routes">With the services of the API.</param>
     /// <param name="store">What is shown.</param>
     /// <param name="hosts">More names under which the page is served without TLS.</param>
-    public static void Map(IEndpointRouteBuilder routes, ILoomStore store, IReadOnlyCollection<string> hosts)
+    /// <param name="room">The memory for requests, which the rest of the API uses too.</param>
+    public static void Map(
+        IEndpointRouteBuilder routes,
+        ILoomStore store,
+        IReadOnlyCollection<string> hosts,
+        RequestRoom room
+    )
     {
         // Made at the first request: in an application, the store is not open yet.
         Lazy<LoomPage> page = new(
-            () => new(routes.ServiceProvider, store, hosts),
+            () => new(routes.ServiceProvider, store, hosts, room),
             LazyThreadSafetyMode.PublicationOnly
         );
         routes.Map(Route, context => page.Value.ServeAsync(context));
@@ -107,23 +119,43 @@ internal sealed class LoomPage
             await caller.Auth.RequireUserAsync(limit.Token).ConfigureAwait(false);
         }
 
-        JsonElement body = await PageCall.ReadBodyAsync(context.Request, limit.Token).ConfigureAwait(false);
-        PageCall call = new(caller, body, limit.Token);
-        JsonObject answer = await (
-            name switch
-            {
-                // These wait for a quorum or for other members. They must not keep the local reads from their turn.
-                "login" => login.LogInAsync(call, context.Connection),
-                "grants" => PageLogin.GrantsAsync(call),
-                "change" => actions.ChangeAsync(call, context.Connection),
-                "transfer" => actions.TransferAsync(call, context.Connection),
-                "watches" => lists.WatchesAsync(call),
-                "events" => lists.EventsAsync(call),
-                _ => ReadInTurnAsync(name, call),
-            }
-        ).ConfigureAwait(false);
-        context.Response.ContentType = "application/json";
-        await context.Response.WriteAsync(answer.ToJsonString(), limit.Token).ConfigureAwait(false);
+        JsonBody sent = new(context.Request.BodyReader, requests, Patience);
+        try
+        {
+            JsonElement body = await PageCall.ReadBodyAsync(sent, limit.Token).ConfigureAwait(false);
+            PageCall call = new(caller, body, limit.Token);
+            JsonObject answer = await AnswerAsync(name, call, context.Connection).ConfigureAwait(false);
+            await SendAsync(context.Response, answer, limit.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            sent.Release();
+        }
+    }
+
+    private Task<JsonObject> AnswerAsync(string name, PageCall call, ConnectionInfo connection) =>
+        name switch
+        {
+            // These wait for a quorum or for other members. They must not keep the local reads from their turn.
+            "login" => login.LogInAsync(call, connection),
+            "grants" => PageLogin.GrantsAsync(call),
+            "change" => actions.ChangeAsync(call, connection),
+            "transfer" => actions.TransferAsync(call, connection),
+            "watches" => lists.WatchesAsync(call),
+            "events" => lists.EventsAsync(call),
+            _ => ReadInTurnAsync(name, call),
+        };
+
+    private ValueTask SendAsync(HttpResponse response, JsonObject answer, CancellationToken token)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(answer.ToJsonString());
+        if (!answers.TryHold(response, bytes.Length))
+        {
+            throw PageRefusal.Busy("answers");
+        }
+
+        response.ContentType = "application/json";
+        return response.Body.WriteAsync(bytes, token);
     }
 
     private async Task<JsonObject> ReadInTurnAsync(string name, PageCall call)

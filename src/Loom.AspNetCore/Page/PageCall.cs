@@ -1,9 +1,11 @@
-using System.Buffers;
 using System.Globalization;
-using System.IO.Pipelines;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Grpc.Core;
 using Loom.Raft;
+using Loom.Server.Etcd;
+using Loom.Server.Etcd.Gateway;
+using Loom.Server.Etcd.Translation;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Page;
@@ -17,29 +19,32 @@ internal sealed record PageCall(ILoomStore Store, JsonElement Body, Cancellation
     // Two of the longest keys fit.
     private const int MostBytes = 192 * 1024;
 
-    public static async Task<JsonElement> ReadBodyAsync(HttpRequest request, CancellationToken token)
+    // A call is one flat object of a few fields.
+    private const int MostValues = 64;
+
+    /// <summary>The part of the member's room for requests that one call may take.</summary>
+    public static RequestRoom Within(RequestRoom room) => room.With(MostBytes, MostValues);
+
+    public static async Task<JsonElement> ReadBodyAsync(JsonBody sent, CancellationToken token)
     {
-        ReadResult read = await request.BodyReader.ReadAtLeastAsync(MostBytes + 1, token).ConfigureAwait(false);
         try
         {
-            if (read.Buffer.Length > MostBytes)
-            {
-                throw new PageRefusal(
-                    StatusCodes.Status413PayloadTooLarge,
-                    $"A call of the page may have {MostBytes} bytes. Nothing was changed."
-                );
-            }
-
-            JsonElement body = JsonElement.Parse(read.Buffer.IsEmpty ? "{}"u8 : read.Buffer.ToArray());
+            ReadOnlyMemory<byte>? text = await sent.ReadAsync(token).ConfigureAwait(false);
+            JsonElement body = JsonElement.Parse(text is { } bytes ? bytes.Span : "{}"u8);
             return body.ValueKind == JsonValueKind.Object ? body : throw new JsonException();
         }
-        catch (JsonException)
+        catch (JsonBodyException refused) when (refused.Code != StatusCode.InvalidArgument)
+        {
+            throw refused.Code == StatusCode.DeadlineExceeded ? new OperationCanceledException()
+            : refused.Message == EtcdError.TooManyRequests ? PageRefusal.Busy("requests")
+            : new PageRefusal(
+                StatusCodes.Status413PayloadTooLarge,
+                $"A call of the page may have {MostBytes} bytes and {MostValues} JSON values. Nothing was changed."
+            );
+        }
+        catch (Exception wrong) when (wrong is JsonException or JsonBodyException)
         {
             throw PageRefusal.Wrong("The body of the call is no JSON object.");
-        }
-        finally
-        {
-            request.BodyReader.AdvanceTo(read.Buffer.End);
         }
     }
 

@@ -136,7 +136,7 @@ internal sealed class NodeServer : IAsyncDisposable
             );
             if (settings.EnablePage)
             {
-                LoomPage.Map(application, store, settings.HostWhitelist);
+                LoomPage.Map(application, store, settings.HostWhitelist, room);
             }
 
             application.Services.GetRequiredService<NodeMetrics>().Start();

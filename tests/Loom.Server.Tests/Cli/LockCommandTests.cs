@@ -1,9 +1,11 @@
 using Loom.Server.Cli;
 using Loom.Server.Cli.Locking;
 using Loom.Server.Cli.Processes;
+using Loom.Server.Etcd.Tokens;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 using Loom.TestSupport;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -156,6 +158,25 @@ internal sealed class LockCommandTests : WithNode
         Assert.That((await job.EndAsync()).Code, Is.EqualTo(137));
     }
 
+    /// <summary><c>killall -9 loom</c> and <c>pkill -9 loom</c> choose by this name, and must spare the guard.</summary>
+    [Test]
+    public async Task The_guard_does_not_share_the_name_of_loom()
+    {
+        TestRun.RequireTime();
+        using Shell shell = new(Node.Endpoint);
+        shell.Start($"exec {Lock} -- sh -c 'echo $PPID >ready; read go'");
+        string loom = await shell.ReadAsync("ready");
+        Task<string[]> NamesAsync() =>
+            Task.WhenAll(
+                ProcessTable
+                    .Read()
+                    .All.Where(entry => $"{entry.Parent}" == loom)
+                    .Select(child => File.ReadAllTextAsync($"/proc/{child.Id}/comm"))
+            );
+
+        await ServedCluster.UntilAsync(NamesAsync, names => names.Contains("lock-guard\n"));
+    }
+
     [Test]
     public async Task A_command_that_ends_by_itself_may_leave_a_daemon()
     {
@@ -165,6 +186,30 @@ internal sealed class LockCommandTests : WithNode
             $"{Lock} -- sh -c '(while [ ! -e go ]; do sleep 0.1; done; echo alive) &'; touch go"
         );
         Assert.That(run, Is.EqualTo(new CommandRun(0, "alive\n", "")));
+    }
+
+    [Test]
+    public async Task The_lock_is_released_although_its_token_has_ended()
+    {
+        TestRun.RequireTime();
+        FakeTimeProvider time = new();
+        SignedTokens tokens = new(TokenKey.Of("HS256", new byte[32], null), TimeSpan.FromMinutes(5), time);
+        await using TestNode node = await TestNode.StartAsync(
+            settings => settings with { SignedTokens = tokens },
+            new LoomOptions { PasswordCost = 4 }
+        );
+        await node.Store.Auth.AddUserAsync("root", "pw");
+        await node.Store.Auth.GrantRoleAsync("root", "root");
+        await node.Store.Auth.EnableAsync();
+        using Shell shell = new(node.Endpoint);
+        Shell.Job job = shell.Start($"{Lock} --user root:pw -- sh -c 'read go'");
+
+        // The watch on its own key is the holder's last call before the release.
+        await ServedCluster.UntilAsync(() => Task.FromResult(node.Store.Status.Watches), watches => watches == 1);
+        time.Advance(TimeSpan.FromMinutes(6));
+        job.Type("\n");
+        Assert.That(await job.EndAsync(), Is.EqualTo(new CommandRun(0, "", "")));
+        Assert.That(node.Store.Status.Keys, Is.Zero);
     }
 
     [TestCase(0.69, false)]

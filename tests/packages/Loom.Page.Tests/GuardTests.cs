@@ -54,7 +54,7 @@ internal sealed class GuardTests : BrowserTest
             Assert.That(await calls.StatusAsync("value", body), Is.EqualTo(HttpStatusCode.BadRequest), body);
         }
 
-        Assert.That(await calls.StatusAsync("login", new string(' ', 200_000)), Is.EqualTo((HttpStatusCode)413));
+        Assert.That(await calls.StatusAsync("login", '"' + new string('a', 200_000)), Is.EqualTo((HttpStatusCode)413));
 
         StreamReader[] streams = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => calls.StreamAsync()));
         Assert.That(await calls.StatusAsync("stream"), Is.EqualTo(HttpStatusCode.TooManyRequests));

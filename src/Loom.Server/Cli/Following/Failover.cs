@@ -52,7 +52,8 @@ internal sealed class Failover(NodeClient client) : IDisposable
         while (true)
         {
             CommandException? worst = null;
-            for (int tried = 0; tried < client.Endpoints.Count; tried++)
+            int logins = 0;
+            for (int tried = 0; tried < client.Endpoints.Count + logins; tried++)
             {
                 try
                 {
@@ -63,6 +64,9 @@ internal sealed class Failover(NodeClient client) : IDisposable
                     cancellationToken.ThrowIfCancellationRequested();
                     CommandException failure = Leave(exception);
                     worst = worst is null || worst.ExitCode == ExitCode.Unreachable ? failure : worst;
+
+                    // A token that has ended says nothing about the member. The round gets one more try, with a new one.
+                    logins = exception is RpcException { StatusCode: StatusCode.Unauthenticated } ? 1 : logins;
                 }
             }
 

@@ -46,6 +46,9 @@ internal sealed class OrphanGuard(Process process) : IDisposable
     /// <summary>The guard's own process.</summary>
     public static int Run(string mark, Stream input)
     {
+        // Under the name loom, `killall -9 loom` would end both processes and leave the command running.
+        _ = NativeCalls.NameThread("lock-guard\0"u8);
+
         // What ends the first process, such as Ctrl-C, reaches this one too.
         PosixSignalRegistration[] ignored =
         [
