@@ -20,7 +20,10 @@ internal static class VersionsRun
         CancellationToken token
     )
     {
-        string program = await EarlierBuild.MakeAsync(before, Path.Combine(root, "sources"), token);
+        // A published node is compared as it is. A commit gets the ordinary build.
+        string program = File.Exists(before)
+            ? Path.GetFullPath(before)
+            : await EarlierBuild.MakeAsync(before, Path.Combine(root, "sources"), token);
         await using LoomNodePeer old = new(Path.Combine(root, "before")) { Program = program };
         await using LoomNodePeer today = new(Path.Combine(root, "today"));
         await old.StartAsync(token);
