@@ -257,3 +257,33 @@ tests:
             exp_annotations:
               summary: a uses more than 70 % of its file descriptors.
               description: Near the limit, the member refuses new clients. Raise LimitNOFILE=, or find the client that leaks connections.
+
+  - name: "LoomBackupFails: a failure that a good backup follows does not count"
+    interval: 1m
+    input_series:
+      - {series: 'loom_backup_failures_total{job="loom", instance="a"}', values: 0x179 1x30}
+      - {series: 'loom_backup_last_success_timestamp_seconds{job="loom", instance="a"}', values: 60x199 12000x10}
+    alert_rule_test:
+      - {alertname: LoomBackupFails, eval_time: 179m, exp_alerts: []}
+      - alertname: LoomBackupFails
+        eval_time: 190m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a}
+            exp_annotations:
+              summary: The scheduled backups of a fail.
+              description: Run loom events, which says why. The older backups stay.
+      - {alertname: LoomBackupFails, eval_time: 205m, exp_alerts: []}
+
+  - name: LoomBackupTooOld
+    interval: 4m
+    input_series:
+      - {series: 'loom_backup_last_success_timestamp_seconds{job="loom", instance="a"}', values: 60x430}
+    alert_rule_test:
+      - {alertname: LoomBackupTooOld, eval_time: 26h, exp_alerts: []}
+      - alertname: LoomBackupTooOld
+        eval_time: 28h
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loom, instance: a}
+            exp_annotations:
+              summary: a has no good backup of the last 26 hours.
+              description: Run loom events, which says why. If the schedule is not daily, change the hours of this rule.

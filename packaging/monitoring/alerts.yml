@@ -124,3 +124,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses more than 70 % of its file descriptors."
           description: Near the limit, the member refuses new clients. Raise LimitNOFILE=, or find the client that leaks connections.
+
+      # Only members with --backup-schedule have these two metrics.
+      - alert: LoomBackupFails
+        expr: increase(loom_backup_failures_total[2h]) > 0 and time() - loom_backup_last_success_timestamp_seconds > 7200
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The scheduled backups of {{ $labels.instance }} fail.
+          description: Run loom events, which says why. The older backups stay.
+
+      - alert: LoomBackupTooOld
+        expr: time() - loom_backup_last_success_timestamp_seconds > 26 * 3600
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no good backup of the last 26 hours."
+          description: Run loom events, which says why. If the schedule is not daily, change the hours of this rule.

@@ -59,6 +59,7 @@ class Monitoring(Case):
         clients, peers = ports[::2], ports[1::2]
         cluster = ",".join(f"m{n}@{place}=http://{peers[n]}" for n, place in enumerate(places))
         common = [node(), "serve", "--initial-cluster", cluster, "--quota-backend-bytes", "100000", "--autopilot-patience", "0s"]
+        common += ["--backup-schedule", "1h", "--backup-dir", self.folder / "backups"]
         members = [
             self.start(*common, "--name", f"m{n}", "--data-dir", self.folder / f"m{n}", "--listen-client-urls", f"http://{client}")
             for n, client in enumerate(clients)

@@ -35,7 +35,9 @@ internal static class PlacementSentence
 
         if (byMember)
         {
-            return $"You can lose any {Count(members, "member")}.";
+            // A member that names no datacenter stands in one of its own name.
+            bool namesNone = configuration.Members.All(m => m.Datacenter == m.Name);
+            return $"You can lose any {Count(members, namesNone ? "member" : "datacenter")}.";
         }
 
         if (datacenters == 0)

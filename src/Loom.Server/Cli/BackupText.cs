@@ -36,7 +36,7 @@ internal static class BackupText
         data.Fact("backup", report.Path);
         data.Fact(
             "revision",
-            string.Create(CultureInfo.InvariantCulture, $"{report.Revision}, compacted {report.CompactRevision}")
+            string.Create(CultureInfo.InvariantCulture, $"{report.Revision}, {Compaction(report.CompactRevision)}")
         );
         data.Fact("keys", string.Create(CultureInfo.InvariantCulture, $"{report.Keys}, {report.Records} records"));
         data.Fact("bytes", string.Create(CultureInfo.InvariantCulture, $"{report.Bytes}"));
@@ -56,4 +56,7 @@ internal static class BackupText
     }
 
     private static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
+
+    public static string Compaction(long revision) =>
+        revision < 0 ? "not compacted" : string.Create(CultureInfo.InvariantCulture, $"compacted {revision}");
 }

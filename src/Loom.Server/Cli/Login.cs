@@ -91,7 +91,15 @@ internal sealed class Login(string user, string password)
         catch (RpcException exception) when (exception.StatusCode != StatusCode.Cancelled)
         {
             // Nothing of the command itself was sent.
-            throw RpcFailure.Translate(exception, write: false, endpoint);
+            CommandException failure = RpcFailure.Translate(exception, write: false, endpoint);
+            throw exception.Trailers.GetValue(Etcd.Translation.EtcdError.CodeTrailer) != "LOOM1007"
+                ? failure
+                : new CommandException(
+                    ExitCode.NoQuorum,
+                    $"{user} cannot log in, because a login needs a quorum, and {endpoint} hears none",
+                    "start the members that are down; a client certificate (--cert, --key) and /metrics need no quorum",
+                    "LOOM1007"
+                );
         }
     }
 }

@@ -8,12 +8,15 @@ namespace Loom.Server.Cli;
 /// <summary>
 /// Calls of the command line: each goes to the first endpoint that can be connected to. An endpoint that took the
 /// request is never left for another one, because a write might then happen twice. A member that stops, and says that it
-/// applied nothing, did not take it.
+/// applied nothing, did not take it. A frozen member takes connections, so each endpoint but the last must first answer a
+/// call that changes nothing.
 /// </summary>
 internal sealed class NodeClient : IDisposable
 {
     public const string DefaultEndpoint = "127.0.0.1:2379";
     private const int MaxMessageBytes = 256 * 1024 * 1024;
+
+    private static readonly TimeSpan KnockLimit = TimeSpan.FromSeconds(2);
 
     private readonly List<(string Endpoint, GrpcChannel Channel)> channels = [];
     private readonly Login? login;
@@ -106,9 +109,7 @@ internal sealed class NodeClient : IDisposable
     )
     {
         CommandException? unreachable = null;
-        foreach (
-            (string endpoint, GrpcChannel channel) in channels.Where(c => Answered is null || c.Endpoint == Answered)
-        )
+        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(Answered).ConfigureAwait(false))
         {
             AsyncServerStreamingCall<T>? begun = null;
             try
@@ -222,7 +223,7 @@ internal sealed class NodeClient : IDisposable
     {
         CommandException? unreachable = null,
             stopping = null;
-        foreach ((string endpoint, GrpcChannel channel) in channels)
+        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(only: null).ConfigureAwait(false))
         {
             try
             {
@@ -275,6 +276,52 @@ internal sealed class NodeClient : IDisposable
                 $"none of {string.Join(", ", Endpoints)} can be reached",
                 unreachable!.Fix
             );
+    }
+
+    /// <summary>The endpoint that answered last, then the others. A silent one may only be busy: it comes at the end.</summary>
+    private async IAsyncEnumerable<(string Endpoint, GrpcChannel Channel)> InTurnAsync(string? only)
+    {
+        (string Endpoint, GrpcChannel Channel)[] all =
+        [
+            .. channels.Where(c => only is null || c.Endpoint == only).OrderBy(c => c.Endpoint != Answered),
+        ];
+        List<(string, GrpcChannel)> silent = [];
+        foreach ((string Endpoint, GrpcChannel Channel) next in all)
+        {
+            if (next != all[^1] && next.Endpoint != Answered && await IsSilentAsync(next.Channel).ConfigureAwait(false))
+            {
+                silent.Add(next);
+            }
+            else
+            {
+                yield return next;
+            }
+        }
+
+        foreach ((string, GrpcChannel) late in silent)
+        {
+            yield return late;
+        }
+    }
+
+    private async Task<bool> IsSilentAsync(GrpcChannel channel)
+    {
+        try
+        {
+            CallOptions options = new(
+                deadline: DateTime.UtcNow + (timeout < KnockLimit ? timeout : KnockLimit),
+                cancellationToken: cancellationToken
+            );
+            await new Maintenance.MaintenanceClient(channel)
+                .StatusAsync(new StatusRequest(), options)
+                .ConfigureAwait(false);
+            return false;
+        }
+        catch (RpcException exception)
+        {
+            // The call itself meets any other failure, and explains it.
+            return exception.StatusCode == StatusCode.DeadlineExceeded;
+        }
     }
 
     private ValueTask<CallInvoker> InvokerAsync(GrpcChannel channel, string endpoint) =>

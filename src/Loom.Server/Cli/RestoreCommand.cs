@@ -104,7 +104,7 @@ internal static class RestoreCommand
             "revision",
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{report.Revision}, compacted {report.CompactRevision}, epoch {report.Epoch}"
+                $"{report.Revision}, {BackupText.Compaction(report.CompactRevision)}, epoch {report.Epoch}"
             )
         );
         data.Fact(

@@ -91,7 +91,7 @@ internal static class VerifyCommand
                     ? string.Create(CultureInfo.InvariantCulture, $"entry {checkpoint.Index}, damaged")
                     : string.Create(
                         CultureInfo.InvariantCulture,
-                        $"entry {checkpoint.Index}, revision {checkpoint.Revision}, compacted {checkpoint.CompactRevision}; {checkpoint.Keys} keys, {checkpoint.Records} records, {checkpoint.Bytes} bytes"
+                        $"entry {checkpoint.Index}, revision {checkpoint.Revision}, {BackupText.Compaction(checkpoint.CompactRevision)}; {checkpoint.Keys} keys, {checkpoint.Records} records, {checkpoint.Bytes} bytes"
                     )
             );
         }

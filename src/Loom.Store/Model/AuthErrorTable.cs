@@ -94,7 +94,7 @@ internal static class AuthErrorTable
         new(
             LoomErrorCode.PermissionDenied,
             "permission denied",
-            "The user's roles do not permit this. A transaction needs the permissions of both its branches. To get the previous pair, the user needs read permission. To attach a key to a lease, or to revoke it, the user needs write permission on all its keys.",
+            "The user's roles do not permit this. Only root may manage or examine the cluster. A transaction needs the permissions of both its branches. To get the previous pair, the user needs read permission. To attach a key to a lease, or to revoke it, the user needs write permission on all its keys.",
             "See what the user may do with: etcdctl --user root user get NAME --detail. Root can grant more."
         ),
         new(

@@ -104,7 +104,7 @@ public sealed class ThreeMembersTests
         await cluster.StartAllAsync();
         await Task.WhenAll(
             cluster.Nodes.Select(n =>
-                n.WaitAsync(s => s.Placement == "You can lose any one member.", RealCluster.Soon())
+                n.WaitAsync(s => s.Placement == "You can lose any one datacenter.", RealCluster.Soon())
             )
         );
         string leader = await cluster.LeaderAsync();
@@ -121,7 +121,7 @@ public sealed class ThreeMembersTests
         await cluster.StartAsync(follower);
         await Task.WhenAll(
             cluster.Nodes.Select(n =>
-                n.WaitAsync(s => s.Placement == "You can lose any one member.", RealCluster.Soon())
+                n.WaitAsync(s => s.Placement == "You can lose any one datacenter.", RealCluster.Soon())
             )
         );
     }

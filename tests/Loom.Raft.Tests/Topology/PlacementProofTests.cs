@@ -13,8 +13,9 @@ public sealed class PlacementProofTests
     [TestCase("a", "No failure can be survived: m1 is the only voter.")]
     [TestCase("a ~b", "No failure can be survived: m1 is the only voter.")]
     [TestCase("a b", "No failure can be survived: without m1 nothing can be committed.")]
-    [TestCase("a b c", "You can lose any one member.")]
-    [TestCase("a b c d e", "You can lose any two members.")]
+    [TestCase("a b c", "You can lose any one datacenter.")]
+    [TestCase("a b c d e", "You can lose any two datacenters.")]
+    [TestCase("m1 m2 m3", "You can lose any one member.")]
     [TestCase("a a a", "You can lose any one member, but not datacenter a.")]
     [TestCase("a a b", "You can lose any one member, but not datacenter a.")]
     [TestCase("a ~a b ~b c ~c", "You can lose any one datacenter.")]
@@ -37,17 +38,17 @@ public sealed class PlacementProofTests
     [TestCase(
         "a b c",
         new[] { 3 },
-        "m3 does not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any one member."
+        "m3 does not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any one datacenter."
     )]
     [TestCase(
         "a b c d e",
         new[] { 2, 3 },
-        "m2, m3 do not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any two members."
+        "m2, m3 do not count now: cut off from the leader, or behind. The loss of one more voter can stop all writes. With all members well: You can lose any two datacenters."
     )]
     [TestCase(
         "a b c d e",
         new[] { 2 },
-        "m2 does not count now: cut off from the leader, or behind. You can lose any one more voter. With all members well: You can lose any two members."
+        "m2 does not count now: cut off from the leader, or behind. You can lose any one more voter. With all members well: You can lose any two datacenters."
     )]
     [TestCase("a b c ~c", new[] { 4 }, "You can lose any one datacenter.")]
     public void Voters_that_are_missing_now_are_no_reserve(string members, int[] missing, string sentence) =>

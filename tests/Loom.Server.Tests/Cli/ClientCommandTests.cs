@@ -203,6 +203,22 @@ internal sealed class ClientCommandTests
         Assert.That((await RunAsync("get", "a")).Code, Is.EqualTo(5), "a read has no outcome to be unknown");
     }
 
+    /// <summary>The system takes connections for a frozen process, as it does for a listener that never accepts.</summary>
+    [TestCase("put|frozen|1")]
+    [TestCase("status")]
+    public async Task A_frozen_endpoint_is_passed_over(string line)
+    {
+        TestRun.RequireTime();
+        using System.Net.Sockets.TcpListener frozen = new(System.Net.IPAddress.Loopback, 0);
+        frozen.Start();
+        (int code, _, string error) = await RunAsync([
+            .. line.Split('|'),
+            "--endpoints",
+            $"{frozen.LocalEndpoint},{node.Endpoint}",
+        ]);
+        Assert.That(code, Is.Zero, error);
+    }
+
     [Test]
     public async Task A_node_that_is_not_there_is_exit_code_6()
     {

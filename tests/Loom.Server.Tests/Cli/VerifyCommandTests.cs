@@ -34,7 +34,7 @@ internal sealed class VerifyCommandTests
         );
         Assert.That(
             lines[4],
-            Does.Match("^checkpoint\tentry [0-9]+, revision 2, compacted -1; 1 keys, 1 records, [0-9]+ bytes$")
+            Does.Match("^checkpoint\tentry [0-9]+, revision 2, not compacted; 1 keys, 1 records, [0-9]+ bytes$")
         );
         Assert.That(lines[5], Does.StartWith("starts\tyes: from the checkpoint at entry "));
     }

@@ -88,7 +88,7 @@ internal sealed class PeerTlsClusterTests
             () => CommandRun.OfAsync(["status", "--endpoints", cluster.Endpoint(0), .. Client(cluster)]),
             run =>
                 !run.Output.Contains("has no connection with", StringComparison.Ordinal)
-                && run.Output.Contains("You can lose any one member", StringComparison.Ordinal),
+                && run.Output.Contains("You can lose any one", StringComparison.Ordinal),
             () => cluster.Errors
         );
     }

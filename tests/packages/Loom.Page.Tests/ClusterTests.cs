@@ -18,7 +18,7 @@ internal sealed class ClusterTests : BrowserTest
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1");
         await Tab.GotoAsync(fleet.Url("east1"));
-        await Expect(View.Locator("h1")).ToHaveTextAsync("You can lose any one member.");
+        await Expect(View.Locator("h1")).ToHaveTextAsync("You can lose any one datacenter.");
         await Expect(View.Locator(".map .link:not(.bad)")).ToHaveCountAsync(3);
         await Expect(View.Locator(".map .leads")).ToHaveCountAsync(1);
         await Expect(Group("Events")).ToBeVisibleAsync();
@@ -38,6 +38,7 @@ internal sealed class ClusterTests : BrowserTest
         await fleet.StopAsync("south1");
         await Expect(View.Locator("h1")).ToHaveTextAsync("The loss of one more voter can stop all writes.");
         await Expect(Rows("Members in south")).ToContainTextAsync("down");
+        await Expect(View.Locator(".verdict")).ToContainTextAsync("No member in south answers.");
         await Expect(View.Locator(".map .link.bad")).ToHaveCountAsync(2);
 
         await fleet.StopAsync("west1");

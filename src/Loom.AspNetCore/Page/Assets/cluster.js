@@ -111,5 +111,8 @@ function verdictOf({ placement, leader, members, alarms, problem }) {
   const [headline] = sentences.splice(first, 1);
   const isWell = !whenWell && !alarms.length && members.every((member) => member.tone === "good");
   const tone = !leader || problem ? "bad" : !isWell ? "warn" : headline.startsWith("You can lose") ? "good" : "plain";
+  const isDown = (name) => members.every((member) => member.datacenter !== name || member.state === "down");
+  const lost = [...new Set(members.map(({ datacenter }) => datacenter))].filter(isDown);
+  sentences.unshift(...lost.map((name) => `No member in ${name} answers.`));
   return { tone, headline, details: sentences.join(" "), whenWell };
 }

@@ -47,6 +47,7 @@ export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : m
 
 function verdict({ verdict: { tone, headline, details, whenWell }, members, alarms, leader }) {
   const nameOf = (id) => members.find((member) => member.id === id)?.name;
+  const autopilot = leader?.pulse?.autopilot;
   const findings = [
     ...alarms.map(
       ({ kind, member }) => `Alarm ${kind}${nameOf(member) ? ` on ${nameOf(member)}` : ""}. ${ALARMS[kind] ?? ""}`,
@@ -65,7 +66,7 @@ function verdict({ verdict: { tone, headline, details, whenWell }, members, alar
       "div",
       h("h1", headline),
       h("p", details, whenWell && ` With all members well: ${whenWell}`),
-      tone !== "good" && leader?.pulse?.autopilot ? h("p", `Autopilot: ${leader.pulse.autopilot}`) : null,
+      tone !== "good" && autopilot && !autopilot.startsWith("Nothing to do") ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
     ),
   );

@@ -45,7 +45,7 @@ internal static class Checks
         "member-down",
         "A member is down",
         "No examined member gets an answer from it. It has stopped, is frozen or is cut off. It is critical when no further voter may be lost.",
-        "Start the member, or check its machine and the firewall of its peer port. If it is lost for good, run: loom member remove NAME."
+        "Start the member, or check its machine and the firewall of its peer port. If it is lost for good, and there is a leader, run: loom member remove NAME."
     );
 
     public static readonly Check NotExamined = Add(

@@ -44,7 +44,9 @@ internal static class MemberRules
                 $"{member.Name} ({member.Role} in {member.Datacenter}) answers no examined member. {Words.Sentence(member.Problem)}";
             yield return Checks.MemberDown.CriticalIf(
                 isCritical,
-                isCritical ? seen + " No further voter may be lost." : seen,
+                isCritical && !cluster.Examined.All(one => one.Facts.Status.NoQuorum)
+                    ? seen + " No further voter may be lost."
+                    : seen,
                 member.Name
             );
         }
