@@ -38,6 +38,65 @@ internal sealed class ClosingTests
     }
 
     [Test]
+    public async Task A_lease_that_falls_due_while_the_applier_hangs_does_not_keep_the_store_open()
+    {
+        TestRun.RequireTime();
+        string directory = Directory.CreateTempSubdirectory("loom-closing-").FullName;
+        using TrickRecords records = new() { Blocks = true };
+        LoomStateMachine machine = new(new KeyIndex(), records);
+        RaftNode node = await RaftNode.OpenAsync(
+            new RaftNodeOptions
+            {
+                Name = "solo",
+                DataDirectory = directory,
+                RequestTimeout = Patience,
+            },
+            machine
+        );
+        LoomStore store = new(new StoreReplica(node, machine, new LoomOptions()));
+        await store.Leases.GrantAsync(TimeSpan.FromSeconds(2));
+
+        // Less than a second before its end: no mark of the time is under way then, which would hold the end back.
+        await Task.Delay(TimeSpan.FromSeconds(1.5));
+        Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()).AsTask();
+        await records.Entered.Task.WaitAsync(Patience);
+
+        // By then the duties wait for the applier's lock, to end the lease. A slower machine only tests less.
+        await Task.Delay(TimeSpan.FromSeconds(1.5));
+        try
+        {
+            await store.DisposeAsync().AsTask().WaitAsync(Patience);
+            Assert.That(async () => await put.WaitAsync(Patience), Throws.InstanceOf<OutcomeUnknownException>());
+        }
+        finally
+        {
+            records.Gate.Set();
+        }
+
+        Directory.Delete(directory, recursive: true);
+    }
+
+    /// <summary>One after the other, their limits and that of the node would be more than five seconds.</summary>
+    [Test]
+    public async Task The_journal_closes_while_closing_waits_for_a_backup()
+    {
+        TestRun.RequireTime();
+        string directory = Directory.CreateTempSubdirectory("loom-closing-").FullName;
+        LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
+        TaskCompletionSource backup = new();
+        store.Replica.Backups = new EndsWith(backup.Task);
+        MemberQuestions questions = store.Cluster.Questions;
+
+        Task closing = store.DisposeAsync().AsTask();
+        MemberAnswer events = (await questions.AskAllAsync("loom.events", default, Patience)).Single();
+        backup.SetResult();
+        await closing.WaitAsync(Patience);
+
+        Assert.That(events.Problem, Does.Contain("does not answer 'loom.events'"));
+        Directory.Delete(directory, recursive: true);
+    }
+
+    [Test]
     public async Task A_compaction_that_fails_is_told_to_the_log_and_does_not_keep_the_node_open()
     {
         using TrickRecords records = new();
@@ -57,6 +116,11 @@ internal sealed class ClosingTests
         await store.DisposeAsync();
         Assert.That(node.Status.Role, Is.EqualTo(NodeRole.Stopped));
         Assert.That(records.Disposed, Is.True);
+    }
+
+    private sealed class EndsWith(Task end) : IAsyncDisposable
+    {
+        public ValueTask DisposeAsync() => new(end);
     }
 
     private sealed class TrickRecords : IRecordStore

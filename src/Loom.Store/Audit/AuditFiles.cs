@@ -78,7 +78,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
                 break;
             }
 
-            File.Delete(found[^1].Path);
+            PutAside(found[^1]);
             found.RemoveAt(found.Count - 1);
         }
 
@@ -158,6 +158,19 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
     }
 
     public void Dispose() => newest?.Dispose();
+
+    /// <summary>Behind a bad first frame may lie records that no replay brings again. The name must be free for a replay.</summary>
+    private static void PutAside(AuditSegment segment)
+    {
+        if (segment.Length == 0)
+        {
+            File.Delete(segment.Path);
+        }
+        else
+        {
+            File.Move(segment.Path, Path.ChangeExtension(segment.Path, ".bad"), overwrite: true);
+        }
+    }
 
     private static (long Length, AuditPosition End) Scan(string path)
     {

@@ -20,6 +20,8 @@ namespace Loom.Store.Replica;
 /// </summary>
 internal sealed partial class StoreReplica : IAsyncDisposable
 {
+    private static readonly TimeSpan PartPatience = TimeSpan.FromSeconds(2);
+
     private readonly IRaftNode node;
     private readonly IndexTrimming trimming;
     private readonly StoreDuties duties;
@@ -80,7 +82,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The clock by which callers renew their leases.</summary>
     public TimeProvider Time { get; private set; }
 
-    /// <summary>The scheduled backups, whose type lies on a higher floor. They end first when the replica closes.</summary>
+    /// <summary>The scheduled backups, whose type lies on a higher floor. They end before the node closes.</summary>
     public IAsyncDisposable? Backups { get; set; }
 
     public LocalReads Reads { get; }
@@ -155,28 +157,31 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
-        if (Backups is not null)
-        {
-            await Backups.DisposeAsync().ConfigureAwait(false);
-        }
-
-        if (Events is not null)
-        {
-            await Events.DisposeAsync().ConfigureAwait(false);
-        }
-
         Observer?.Dispose();
         examination?.Dispose();
-        await trimming.DisposeAsync().ConfigureAwait(false);
-        await watches.DisposeAsync().ConfigureAwait(false);
-        await duties.DisposeAsync().ConfigureAwait(false);
 
+        // Side by side: on a disk that hangs each waits for its limit, and the node needs the rest of the five seconds.
         // Hashes end before the records that they read are closed. The node closes those with the machine, and only if
         // its applier has ended by then: nothing is freed here.
-        await Hashes.DisposeAsync().ConfigureAwait(false);
+        await Task.WhenAll(
+                Backups?.DisposeAsync().AsTask() ?? Task.CompletedTask,
+                Events?.DisposeAsync().AsTask() ?? Task.CompletedTask,
+                EndOrLeaveAsync(trimming),
+                EndOrLeaveAsync(duties),
+                watches.DisposeAsync().AsTask(),
+                Hashes.DisposeAsync().AsTask()
+            )
+            .ConfigureAwait(false);
         await node.DisposeAsync().ConfigureAwait(false);
         metrics?.Dispose();
         Machine.Waiters.Close();
         isClosed = true;
     }
+
+    /// <summary>The part may wait for the applier's lock, and the applier may hang in its disk with that lock.</summary>
+    private static async Task EndOrLeaveAsync(IAsyncDisposable part) =>
+        await part.DisposeAsync()
+            .AsTask()
+            .WaitAsync(PartPatience)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

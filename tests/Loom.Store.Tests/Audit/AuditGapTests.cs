@@ -1,5 +1,12 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Audit;
+using Loom.Store.Mvcc;
+using Loom.Store.Replica;
 using Loom.Store.Tests.Events;
+using Loom.Testing.Records;
 using Loom.TestSupport;
+using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Audit;
@@ -110,6 +117,56 @@ internal sealed class AuditGapTests : AuditFixture
         await using LoomStore again = await OpenAsync();
         await PutAsync(again, "d");
         AssertLines(await ReadAsync(again), "Host put +a", "gap reason=not-recorded", "Host put +d");
+    }
+
+    [Test]
+    public async Task A_start_keeps_the_bytes_of_a_file_whose_first_frame_is_damaged()
+    {
+        TestRun.RequireTime();
+        await using (LoomStore store = await OpenAsync(checkpointAfter: 1))
+        {
+            await PutAsync(store, "evidence");
+            await CheckpointAsync(store);
+        }
+
+        string path = Directory.GetFiles(Folder).Single();
+        byte[] damaged = await File.ReadAllBytesAsync(path);
+        damaged[0] ^= 1;
+        await File.WriteAllBytesAsync(path, damaged);
+
+        await using LoomStore again = await OpenAsync();
+        await PutAsync(again, "b");
+        AssertLines(await ReadAsync(again), "gap reason=not-recorded", "Host put +b");
+        Assert.That(await File.ReadAllBytesAsync(Path.ChangeExtension(path, ".bad")), Is.EqualTo(damaged));
+    }
+
+    /// <summary>Linux writes to /dev/null, and refuses to flush it. So the complaint shows when the flush happens.</summary>
+    [Test]
+    [Platform("Linux")]
+    public async Task The_feed_is_flushed_before_a_checkpoint_is_written_and_a_failure_does_not_stop_that()
+    {
+        using RecordedLog errors = new(LogLevel.Error);
+        string[]? atCheckpoint = null;
+        MemoryRecordStore records = new(
+            (_, _, _) =>
+            {
+                atCheckpoint = [.. errors.Lines];
+                return true;
+            }
+        );
+        LoomStateMachine machine = new(new KeyIndex(), records)
+        {
+            Audit = new AuditFeed(new AuditFiles(Root, 1 << 20), errors),
+        };
+        await using LoomStore store = new(new StoreReplica(new ImmediateNode(machine), machine, new LoomOptions()));
+        Directory.CreateDirectory(Folder);
+        File.CreateSymbolicLink(Path.Combine(Folder, "0-1.audit"), "/dev/null");
+        await PutAsync(store, "a");
+        Assert.That(errors.Lines, Is.Empty, "no write waits for a flush of the feed");
+
+        Assert.That(machine.BeginCheckpoint(new StatePosition(1, 2, default), _ => { }));
+
+        Assert.That(atCheckpoint, Has.One.Contains("Cannot flush"));
     }
 
     [Test]

@@ -1,11 +1,16 @@
 using System.Diagnostics.Metrics;
 using Loom.Raft;
+using Loom.Store.Apply;
 using Loom.Store.Backups;
+using Loom.Store.Mvcc;
+using Loom.Store.Replica;
+using Loom.Testing.Records;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Backups;
@@ -113,6 +118,28 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         node.Fault = null;
         await UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
         Assert.That(Scheduled(), Is.Not.Empty);
+    }
+
+    /// <summary>A member that is behind waits in its barrier. It may lack the writes that are acknowledged meanwhile.</summary>
+    [Test]
+    public async Task The_time_of_a_backup_is_not_later_than_its_question_to_the_quorum()
+    {
+        FakeTimeProvider time = new();
+        DateTimeOffset asked = time.GetUtcNow();
+        LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
+        ImmediateNode node = new(machine);
+        await using LoomStore store = new(new StoreReplica(node, machine, Options("24h"), time: time));
+        await store.PutAsync("a"u8.ToArray(), Secret);
+        node.Fault = _ =>
+        {
+            time.AdjustTime(time.GetUtcNow().AddSeconds(5));
+            return null;
+        };
+
+        store.Replica.Backups = ScheduledBackups.Start(store.Replica);
+
+        await UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
+        Assert.That(Scheduled().Single().Time, Is.EqualTo(asked));
     }
 
     [Test]

@@ -157,8 +157,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     /// <summary>Returns when the backup began.</summary>
     private async Task<DateTimeOffset> TakeAsync(OwnBackups own, CancellationToken stop)
     {
-        await CatchUpAsync(stop).ConfigureAwait(false);
-        DateTimeOffset began = time.GetUtcNow();
+        DateTimeOffset began = await CatchUpAsync(stop).ConfigureAwait(false);
         long clock = time.GetTimestamp();
         LoomBackupReport report = await new BackupAttempt(replica, own).RunAsync(began, stop).ConfigureAwait(false);
         Volatile.Write(ref lastSuccess, began.ToUnixTimeSeconds());
@@ -179,7 +178,8 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     /// Waits until this member has every acknowledged write. A member that is cut off or far behind writes no backup:
     /// it would look new, and would push a good one out.
     /// </summary>
-    private async Task CatchUpAsync(CancellationToken stop)
+    /// <returns>When it asked the quorum. It may lack writes that were acknowledged while it waited.</returns>
+    private async Task<DateTimeOffset> CatchUpAsync(CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
         TimeSpan patience = new[] { QuorumPatience, times.After(now) - now }.Min();
@@ -188,8 +188,9 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         {
             try
             {
+                DateTimeOffset asked = time.GetUtcNow();
                 await replica.WaitAsync(ReadConsistency.Linearizable, stop).ConfigureAwait(false);
-                return;
+                return asked;
             }
             catch (LoomException fault) when (time.GetElapsedTime(since) >= patience)
             {
