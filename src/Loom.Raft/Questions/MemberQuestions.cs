@@ -8,8 +8,8 @@ namespace Loom.Raft;
 /// with its TLS, and need neither a leader nor a quorum. Nothing of them is in the log.
 /// </summary>
 /// <remarks>
-/// A question may arrive twice, so an answerer must change nothing. Every member of the cluster may ask; users are not
-/// checked. Topics that begin with <c>loom.</c> are Loom's own.
+/// A question may arrive twice, so an answerer must be safe to run twice. Every member of the cluster may ask; users are
+/// not checked. Topics that begin with <c>loom.</c> are Loom's own.
 /// </remarks>
 public sealed class MemberQuestions
 {
