@@ -94,16 +94,19 @@ internal static unsafe partial class NativeCalls
         IsLinux || IsMacOS ? C.signal(signal, action) : throw Refused("signal");
 
     /// <summary>PR_SET_CHILD_SUBREAPER: a descendant whose parent ends becomes a child of this process.</summary>
-    public static int AdoptOrphans() => IsLinux ? C.prctl(36, 1, 0, 0, 0) : throw Refused("prctl");
+    public static int AdoptOrphans() => Prctl(36, 1);
 
     /// <summary>PR_SET_NAME: up to 15 bytes, and a zero. The name of the first thread is that of the process.</summary>
     public static int NameThread(ReadOnlySpan<byte> name)
     {
         fixed (byte* text = name)
         {
-            return IsLinux ? C.prctl(15, (nint)text, 0, 0, 0) : throw Refused("prctl");
+            return Prctl(15, (nint)text);
         }
     }
+
+    private static int Prctl(int option, nint value) =>
+        IsLinux ? C.prctl(option, value, 0, 0, 0) : throw Refused("prctl");
 
     /// <summary>Takes the exit code of a child that has ended, and does not wait (WNOHANG).</summary>
     public static int Reap(int process) => IsLinux ? C.waitpid(process, null, 1) : throw Refused("waitpid");
