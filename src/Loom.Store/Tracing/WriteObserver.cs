@@ -98,11 +98,11 @@ internal sealed class WriteObserver : IDisposable
 
     private WriteReport Describe(Command command, int bytes, ProposalTimes times, Activity? span)
     {
-        ReadOnlySpan<byte> key = KeyOf(command).Span;
+        ReadOnlySpan<byte> key = CommandLabel.KeyOf(command).Span;
         return new WriteReport
         {
             Member = name,
-            Operation = NameOf(command),
+            Operation = CommandLabel.NameOf(command),
             Key = key[..Math.Min(key.Length, MaxKeyBytes)].ToArray(),
             Bytes = bytes,
             Began = DateTimeOffset.UtcNow.AddTicks((times.Began - MonotonicClock.Nanoseconds) / 100),
@@ -110,45 +110,4 @@ internal sealed class WriteObserver : IDisposable
             TraceId = span is { Recorded: true } ? span.TraceId.ToHexString() : null,
         };
     }
-
-    private static string NameOf(Command command) =>
-        command switch
-        {
-            PutCommand => "put",
-            DeleteCommand => "delete",
-            TransactionCommand => "transaction",
-            CompactCommand => "compaction",
-            LeaseGrantCommand => "lease grant",
-            LeaseRevokeCommand => "lease revocation",
-            LeaseRenewCommand => "lease renewal",
-            LeaseExpireCommand => "lease expiry",
-            AlarmCommand => "alarm",
-            AuthCommand => "change of users",
-            AuthenticateCommand => "login",
-            TokenUseCommand => "token renewal",
-            _ => "write",
-        };
-
-    private static ReadOnlyMemory<byte> KeyOf(Command command) =>
-        command switch
-        {
-            PutCommand put => put.Put.Key,
-            DeleteCommand delete => delete.Delete.Range.Start,
-            TransactionCommand transaction => KeyOf(transaction.Transaction),
-            _ => default,
-        };
-
-    private static ReadOnlyMemory<byte> KeyOf(Transaction transaction) =>
-        transaction
-            .Success.Concat(transaction.Failure)
-            .Select(operation =>
-                operation switch
-                {
-                    PutOperation put => put.Key,
-                    DeleteOperation delete => delete.Range.Start,
-                    NestedOperation nested => KeyOf(nested.Transaction),
-                    _ => default,
-                }
-            )
-            .FirstOrDefault(key => !key.IsEmpty);
 }

@@ -6,6 +6,7 @@ using Loom.Store.Hosting;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
+using Loom.Store.Tracing;
 using Loom.Store.Watch;
 using Loom.Testing.Records;
 using Loom.TestSupport;
@@ -50,6 +51,8 @@ internal sealed partial class EachKindTests
         Assert.That(RequestChecks.CheckKeys(command), Is.Null);
         Assert.That(RequestWork.Allows(command, machine.Current.View), Is.True);
         Assert.That(SpaceCost.Of(command), Is.GreaterThanOrEqualTo(0));
+        Assert.That(CommandLabel.NameOf(command), Is.Not.Empty);
+        Assert.That(() => CommandLabel.KeyOf(command), Throws.Nothing);
         if (WriteAnswer.MostOf(command) > 0)
         {
             Assert.That(WriteAnswer.Weigh(command, machine.Current.View), Is.GreaterThanOrEqualTo(0));

@@ -1,0 +1,53 @@
+using Loom.Store.Commands;
+
+namespace Loom.Store.Tracing;
+
+/// <summary>What a report calls a write.</summary>
+internal static class CommandLabel
+{
+    public static string NameOf(Command command) =>
+        command switch
+        {
+            PutCommand => "put",
+            DeleteCommand => "delete",
+            TransactionCommand => "transaction",
+            CompactCommand => "compaction",
+            LeaseGrantCommand => "lease grant",
+            LeaseRevokeCommand => "lease revocation",
+            LeaseRenewCommand => "lease renewal",
+            LeaseExpireCommand => "lease expiry",
+            AlarmCommand => "alarm",
+            AuthCommand => "change of users",
+            AuthenticateCommand => "login",
+            TokenUseCommand => "token renewal",
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+
+    /// <summary>The first key that it may change; empty: it names none.</summary>
+    public static ReadOnlyMemory<byte> KeyOf(Command command) =>
+        command switch
+        {
+            PutCommand put => put.Put.Key,
+            DeleteCommand delete => delete.Delete.Range.Start,
+            TransactionCommand transaction => KeyOf(transaction.Transaction),
+            CompactCommand or LeaseGrantCommand or LeaseRevokeCommand or LeaseRenewCommand or LeaseExpireCommand =>
+                default,
+            AlarmCommand or AuthCommand or AuthenticateCommand or TokenUseCommand => default,
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+
+    private static ReadOnlyMemory<byte> KeyOf(Transaction transaction) =>
+        transaction
+            .Success.Concat(transaction.Failure)
+            .Select(operation =>
+                operation switch
+                {
+                    PutOperation put => put.Key,
+                    DeleteOperation delete => delete.Range.Start,
+                    NestedOperation nested => KeyOf(nested.Transaction),
+                    RangeOperation => default,
+                    _ => throw new ArgumentOutOfRangeException(nameof(transaction)),
+                }
+            )
+            .FirstOrDefault(key => !key.IsEmpty);
+}
