@@ -73,6 +73,13 @@ internal static class Interop
             start.ArgumentList.Add("--command-timeout=60s");
         }
 
+        bool Has(string flag) => arguments.Any(a => a.StartsWith(flag, StringComparison.Ordinal));
+        if (program == "etcdctl" && Has("--user") && !Has("--dial-timeout"))
+        {
+            // The login counts as dialling, which gets two seconds. A node hashes passwords behind all other work.
+            start.ArgumentList.Add("--dial-timeout=60s");
+        }
+
         foreach (string argument in arguments)
         {
             start.ArgumentList.Add(argument);
