@@ -19,9 +19,9 @@ public sealed class AutopilotTests
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_cluster_that_lost_a_datacenter_can_lose_one_more_member()
     {
-        TestRun.RequireTime();
         using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-patience", "3s");
         using ScenarioWorkload workload = new(cluster, seed: 31);
         workload.Start();

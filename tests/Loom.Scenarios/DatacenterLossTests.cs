@@ -14,33 +14,25 @@ namespace Loom.Scenarios;
 public sealed class DatacenterLossTests
 {
     [Test]
-    public Task Acknowledged_writes_survive_kill_9_of_the_leader() =>
-        RunAsync(
-            1,
-            async cluster =>
-            {
-                LoomProcess leader = await cluster.LeaderAsync();
-                leader.Kill();
-                await Task.Delay(TimeSpan.FromSeconds(3));
-                cluster.Start(leader);
-            },
-            onlyWhereThereIsTime: true
-        );
+    [Category(Tier.Slow)]
+    public Task Acknowledged_writes_survive_kill_9_of_the_leader() => RunAsync(1, async cluster =>
+        {
+            LoomProcess leader = await cluster.LeaderAsync();
+            leader.Kill();
+            await Task.Delay(TimeSpan.FromSeconds(3));
+            cluster.Start(leader);
+        });
 
     [Test]
-    public Task Acknowledged_writes_survive_kill_9_of_a_follower() =>
-        RunAsync(
-            2,
-            async cluster =>
-            {
-                LoomProcess leader = await cluster.LeaderAsync();
-                LoomProcess follower = cluster.Nodes.First(n => !n.IsStandby && n != leader);
-                follower.Kill();
-                await Task.Delay(TimeSpan.FromSeconds(2));
-                cluster.Start(follower);
-            },
-            onlyWhereThereIsTime: true
-        );
+    [Category(Tier.Slow)]
+    public Task Acknowledged_writes_survive_kill_9_of_a_follower() => RunAsync(2, async cluster =>
+        {
+            LoomProcess leader = await cluster.LeaderAsync();
+            LoomProcess follower = cluster.Nodes.First(n => !n.IsStandby && n != leader);
+            follower.Kill();
+            await Task.Delay(TimeSpan.FromSeconds(2));
+            cluster.Start(follower);
+        });
 
     [Test]
     public Task Acknowledged_writes_survive_the_loss_of_the_leaders_datacenter() => RunAsync(3, async cluster =>
@@ -59,46 +51,33 @@ public sealed class DatacenterLossTests
         });
 
     [Test]
-    public Task Acknowledged_writes_survive_kill_9_of_all_six_at_once() =>
-        RunAsync(
-            4,
-            async cluster =>
+    [Category(Tier.Slow)]
+    public Task Acknowledged_writes_survive_kill_9_of_all_six_at_once() => RunAsync(4, async cluster =>
+        {
+            foreach (LoomProcess node in cluster.Nodes)
             {
-                foreach (LoomProcess node in cluster.Nodes)
-                {
-                    node.Kill();
-                }
+                node.Kill();
+            }
 
-                await Task.Delay(TimeSpan.FromMilliseconds(300));
-                foreach (LoomProcess node in cluster.Nodes)
-                {
-                    cluster.Start(node);
-                }
-            },
-            onlyWhereThereIsTime: true
-        );
+            await Task.Delay(TimeSpan.FromMilliseconds(300));
+            foreach (LoomProcess node in cluster.Nodes)
+            {
+                cluster.Start(node);
+            }
+        });
 
     [Test]
-    public Task A_leader_that_is_stopped_and_wakes_up_serves_nothing_stale() =>
-        RunAsync(
-            5,
-            async cluster =>
-            {
-                LoomProcess leader = await cluster.LeaderAsync();
-                leader.Pause();
-                await Task.Delay(TimeSpan.FromSeconds(3));
-                leader.Resume();
-            },
-            onlyWhereThereIsTime: true
-        );
-
-    private static async Task RunAsync(int seed, Func<LoomCluster, Task> fault, bool onlyWhereThereIsTime = false)
-    {
-        if (onlyWhereThereIsTime)
+    [Category(Tier.Slow)]
+    public Task A_leader_that_is_stopped_and_wakes_up_serves_nothing_stale() => RunAsync(5, async cluster =>
         {
-            TestRun.RequireTime();
-        }
+            LoomProcess leader = await cluster.LeaderAsync();
+            leader.Pause();
+            await Task.Delay(TimeSpan.FromSeconds(3));
+            leader.Resume();
+        });
 
+    private static async Task RunAsync(int seed, Func<LoomCluster, Task> fault)
+    {
         using LoomCluster cluster = await LoomCluster.StartAsync();
         using ScenarioWorkload workload = new(cluster, seed);
         for (int round = 0; round < TestRun.Rounds; round++)

@@ -11,9 +11,9 @@ namespace Loom.Scenarios;
 internal sealed class DemoTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_demo_loses_no_write_and_finishes_the_jobs_of_its_dead_datacenter()
     {
-        TestRun.RequireTime();
         string[] command = NodeProgram.Command(NodeProgram.Today, "demo", "--seconds", "20", "--json");
         using Process demo = Process.Start(
             new ProcessStartInfo(command[0], command[1..])

@@ -19,9 +19,9 @@ public sealed class FencingTests
     private const int Some = 10;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_holder_that_was_stopped_and_wakes_up_cannot_write()
     {
-        TestRun.RequireTime();
         const int Seconds = 5;
         await RunAsync(Seconds, isFenced: true, async scene =>
         {
@@ -71,9 +71,9 @@ public sealed class FencingTests
 
     /// <summary>It goes on for longer than its lease lives, so it was renewed at the new leader.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_change_of_the_clusters_leader_is_nothing_to_a_holder()
     {
-        TestRun.RequireTime();
         const int Seconds = 12;
         await RunAsync(Seconds, isFenced: true, async scene =>
         {
@@ -100,9 +100,9 @@ public sealed class FencingTests
 
     /// <summary>The scene itself, judged: the same holder, without the fence, does write after its successor.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_the_fence_the_same_holder_does_write()
     {
-        TestRun.RequireTime();
         await RunAsync(5, isFenced: false, async scene =>
         {
             Write first = await scene.WritesAsync(Some, _ => true);

@@ -19,6 +19,7 @@ namespace Loom.Scenarios;
 /// A plain <c>dotnet test</c> shows the rule in one process (the tests of this name of Loom.Raft and Loom.Store).
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class FullDiskTests
 {
     private const int DiskMebibytes = 400;
@@ -253,9 +254,9 @@ public sealed class FullDiskTests
 
     /// <summary>No other member can lead, and from the third start on this member has no space for its own vote.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lone_member_comes_up_on_its_full_disk_again_and_again([Values] bool hasCheckpoint)
     {
-        TestRun.RequireTime();
         disks.Add(SmallDisk.Mount(Path.Combine(root, LoomCluster.NamesOfThree[0]), 200));
         using LoomCluster cluster = await LoomCluster.StartOneInAsync(root);
         LoomProcess node = cluster.Nodes[0];
@@ -303,7 +304,6 @@ public sealed class FullDiskTests
 
     private Task<LoomCluster> StartOnDisksAsync()
     {
-        TestRun.RequireTime();
         foreach (string name in LoomCluster.NamesOfThree)
         {
             disks.Add(SmallDisk.Mount(Path.Combine(root, name), DiskMebibytes));

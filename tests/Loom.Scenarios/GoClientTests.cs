@@ -11,6 +11,7 @@ namespace Loom.Scenarios;
 /// golang-etcd-server-dev; skipped without them, a failure without them under LOOM_REQUIRE_INTEROP=1.
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class GoClientTests
 {
     private const string Library = "/usr/share/gocode/src/go.etcd.io/etcd/clientv3";
@@ -22,7 +23,6 @@ public sealed class GoClientTests
     [OneTimeSetUp]
     public async Task BuildProgram()
     {
-        TestRun.RequireTime();
         if (!File.Exists("/usr/bin/go") || !Directory.Exists(Library))
         {
             TestRun.Lack("etcd's Go client is not installed (apt-get install golang-go golang-etcd-server-dev)");

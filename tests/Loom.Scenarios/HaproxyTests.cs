@@ -18,9 +18,9 @@ public sealed class HaproxyTests
     private const string Home = "east";
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Traffic_moves_when_a_datacenter_dies_and_comes_back()
     {
-        TestRun.RequireTime();
         using LoomCluster cluster = await LoomCluster.StartAsync();
         using HaproxyProcess balancer = HaproxyProcess.Start(cluster, Home);
         using BalancedTraffic traffic = new(balancer.Endpoint);

@@ -14,6 +14,7 @@ namespace Loom.Scenarios;
 /// what must never be is exact, what may be late is wide.
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class LeaseTests
 {
     private static readonly ByteString Key = ByteString.CopyFromUtf8("leased");
@@ -110,7 +111,6 @@ public sealed class LeaseTests
 
     private static async Task RunAsync(Func<LoomCluster, Task> act)
     {
-        TestRun.RequireTime();
         string root = Directory.CreateTempSubdirectory("loom-scenario-").FullName;
         try
         {

@@ -15,6 +15,7 @@ namespace Loom.Scenarios;
 /// A plain <c>dotnet test</c> shows the rule with members in one process (RejoinTests of Loom.Raft).
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class LostDirectoryTests
 {
     /// <summary>It takes some seconds where six members have the machine for themselves.</summary>
@@ -87,7 +88,6 @@ public sealed class LostDirectoryTests
         Func<LoomCluster, LoomProcess, Task> lose
     )
     {
-        TestRun.RequireTime();
         using LoomCluster cluster = await LoomCluster.StartAsync();
         using ScenarioWorkload workload = new(cluster, seed);
         workload.Start();

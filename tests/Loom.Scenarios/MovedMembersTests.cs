@@ -13,6 +13,7 @@ namespace Loom.Scenarios;
 /// A plain <c>dotnet test</c> shows the rule with members in one process (MovedMembersTests of Loom.Raft).
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class MovedMembersTests
 {
     private string root = "";
@@ -20,7 +21,6 @@ public sealed class MovedMembersTests
     [SetUp]
     public void MakeRoot()
     {
-        TestRun.RequireTime();
         root = Directory.CreateTempSubdirectory("loom-moved-").FullName;
     }
 

@@ -13,6 +13,7 @@ namespace Loom.Scenarios;
 /// (docs/windows-and-macos.md).
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class PortableCallsTests
 {
     private const string Warning = "for development only. Run production on Linux";
@@ -87,7 +88,6 @@ public sealed class PortableCallsTests
 
     private Task<LoomCluster> StartAsync(bool withTls)
     {
-        TestRun.RequireTime();
         return LoomCluster.StartThreeAsync(root, node =>
         {
             node.Environment = Portable;

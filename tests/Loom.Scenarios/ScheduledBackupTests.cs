@@ -12,6 +12,7 @@ namespace Loom.Scenarios;
 
 /// <summary>Scheduled, encrypted backups of real processes: killed, cut off, on a full disk, and restored.</summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 public sealed class ScheduledBackupTests
 {
     private const string LastSuccess = "loom_backup_last_success_timestamp_seconds";
@@ -32,7 +33,6 @@ public sealed class ScheduledBackupTests
     public async Task CreateRootAsync()
     {
         root = Directory.CreateTempSubdirectory("loom-backups-").FullName;
-        TestRun.RequireTime();
         await RunAsync("backups", "key", KeyFile);
     }
 

@@ -15,6 +15,7 @@ namespace Loom.Scenarios;
 /// rises once the last member can follow.
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Full)]
 public sealed class UpgradeTests
 {
     private const int OldLevel = 5;
@@ -26,7 +27,6 @@ public sealed class UpgradeTests
     [SetUp]
     public void MakeRoot()
     {
-        TestRun.RequireTime();
         root = Directory.CreateTempSubdirectory("loom-upgrade-").FullName;
     }
 

@@ -38,9 +38,9 @@ internal sealed class ClosingTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_that_falls_due_while_the_applier_hangs_does_not_keep_the_store_open()
     {
-        TestRun.RequireTime();
         string directory = Directory.CreateTempSubdirectory("loom-closing-").FullName;
         using TrickRecords records = new() { Blocks = true };
         LoomStateMachine machine = new(new KeyIndex(), records);
@@ -78,9 +78,9 @@ internal sealed class ClosingTests
 
     /// <summary>One after the other, their limits and that of the node would be more than five seconds.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_journal_closes_while_closing_waits_for_a_backup()
     {
-        TestRun.RequireTime();
         string directory = Directory.CreateTempSubdirectory("loom-closing-").FullName;
         LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
         TaskCompletionSource backup = new();

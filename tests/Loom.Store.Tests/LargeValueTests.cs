@@ -22,9 +22,9 @@ internal sealed class LargeValueTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Large_values_live_on_all_members_over_restarts_and_in_backups()
     {
-        TestRun.RequireTime();
         InitialMember[] members =
         [
             .. FreePorts
@@ -87,9 +87,9 @@ internal sealed class LargeValueTests
     /// snapshot can bring them.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_joins_by_snapshot_has_the_large_values()
     {
-        TestRun.RequireTime();
         InitialMember[] members =
         [
             .. FreePorts

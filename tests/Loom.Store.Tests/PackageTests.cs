@@ -12,6 +12,7 @@ namespace Loom.Store.Tests;
 /// looks into them, and runs a program that has nothing else.
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Full)]
 internal sealed class PackageTests
 {
 #if DEBUG
@@ -26,7 +27,6 @@ internal sealed class PackageTests
     public async Task PackAsync()
     {
         directory = Directory.CreateTempSubdirectory("loom-pack-").FullName;
-        TestRun.RequireTime();
         foreach (string package in (string[])["Loom.Raft", "Loom.Store", "Loom.Testing"])
         {
             await RunAsync(

@@ -21,9 +21,9 @@ internal sealed class SpaceTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_files_of_an_idle_store_shrink_after_a_compaction()
     {
-        TestRun.RequireTime();
         HashResult hash;
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {
@@ -49,9 +49,9 @@ internal sealed class SpaceTests
     /// Closed right after the compaction, it has given next to nothing back; nobody writes to it afterwards.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_files_of_an_idle_store_shrink_after_a_restart_too()
     {
-        TestRun.RequireTime();
         HashResult hash;
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {

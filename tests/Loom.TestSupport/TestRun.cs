@@ -5,8 +5,8 @@ using NUnit.Framework;
 namespace Loom.TestSupport;
 
 /// <summary>
-/// What this run of the tests is asked for: LOOM_ROUNDS, how thorough it is (5 in <c>.ci/run</c>, 1 under a plain
-/// <c>dotnet test</c>), and LOOM_REQUIRE_INTEROP=1, that no program may be absent.
+/// What this run of the tests is asked for. LOOM_ROUNDS says how thorough each test is: 3 in <c>.ci/run full</c>, else 1.
+/// LOOM_REQUIRE_INTEROP=1 says that no program may be absent. <see cref="Tier"/> says which tests run.
 /// </summary>
 internal static class TestRun
 {
@@ -15,7 +15,7 @@ internal static class TestRun
         CultureInfo.InvariantCulture
     );
 
-    /// <summary>There is time.</summary>
+    /// <summary>Tests try more seeds and cases.</summary>
     public static bool IsThorough => Rounds > 1;
 
     public static bool RequiresPrograms => Environment.GetEnvironmentVariable("LOOM_REQUIRE_INTEROP") == "1";
@@ -23,26 +23,8 @@ internal static class TestRun
     /// <summary>The folder of Loom.sln.</summary>
     public static string Repository { get; } = FindRepository();
 
-    /// <summary>For a test whose rule another one shows in every run too: it runs where there is time.</summary>
-    public static void RequireTime()
-    {
-        if (!IsThorough)
-        {
-            Assert.Ignore("runs in .ci/run, or with LOOM_ROUNDS=2");
-        }
-    }
-
     /// <summary>How many random cases a test tries: a quarter of them in a plain run.</summary>
     public static int Samples(int thorough) => IsThorough ? thorough : Math.Max(1, thorough / 4);
-
-    /// <summary>For a test with several seeds: the first one runs always, the others where there is time.</summary>
-    public static void RequireTimeFor(int seed)
-    {
-        if (seed > 1)
-        {
-            RequireTime();
-        }
-    }
 
     /// <summary>
     /// Something that a test needs is not on this machine: it is skipped with the reason, or fails where nothing may be

@@ -10,13 +10,10 @@ namespace Loom.Raft.Tests.Host;
 [Parallelizable(ParallelScope.All)]
 public sealed class AutopilotTests
 {
-    [Test]
-    public async Task A_standby_votes_while_a_voter_is_away([Values] bool comesBackEmpty)
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task A_standby_votes_while_a_voter_is_away(bool comesBackEmpty)
     {
-        if (comesBackEmpty)
-        {
-            TestRun.RequireTime();
-        }
         await using RealCluster cluster = Create(TimeSpan.FromSeconds(1));
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();

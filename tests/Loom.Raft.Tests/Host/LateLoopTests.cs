@@ -14,9 +14,9 @@ namespace Loom.Raft.Tests.Host;
 public sealed class LateLoopTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_whose_loop_hangs_leaves_its_port_at_once_and_its_directory_when_the_loop_ends()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = RealCluster.OfThree();
         using ManualResetEventSlim go = new(true);
         HostSettings settings = RaftNode.SettingsFor(cluster.Options("east"), 7) with

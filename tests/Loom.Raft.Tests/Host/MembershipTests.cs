@@ -170,9 +170,9 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_was_removed_while_it_was_down_is_not_advised_to_recover()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = await OfThreeAsync();
         string leader = await cluster.LeaderAsync();
         string gone = "abc".Select(c => c.ToString()).First(name => name != leader);

@@ -84,9 +84,9 @@ public sealed class RejoinTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_member_after_the_other_may_be_emptied_all_of_them_and_again()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         foreach (string victim in new[] { "east", "west", "south", "east" })
         {
@@ -159,13 +159,10 @@ public sealed class RejoinTests
         _ = await cluster[running].ProposeAsync("undisturbed"u8.ToArray(), RealCluster.Soon());
     }
 
-    [Test]
-    public async Task An_old_copy_of_a_directory_is_put_aside([Values] bool ofLeader)
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task An_old_copy_of_a_directory_is_put_aside(bool ofLeader)
     {
-        if (ofLeader)
-        {
-            TestRun.RequireTime();
-        }
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         string victim = ofLeader ? await cluster.LeaderAsync() : await FollowerAsync(cluster);
         MemberId old = cluster[victim].Status.MemberId;
@@ -181,16 +178,12 @@ public sealed class RejoinTests
         Assert.That(Directory.Exists(cluster.DirectoryOf(victim) + ".damaged-1"));
     }
 
-    [TestCase("raft/synced")]
-    [TestCase("cluster")]
-    [TestCase("starts")]
+    [TestCase("raft/synced", Category = Tier.Slow)]
+    [TestCase("cluster", Category = Tier.Slow)]
+    [TestCase("starts", Category = Tier.Slow)]
     [TestCase("raft/0*")]
     public async Task A_damaged_directory_is_put_aside(string pattern)
     {
-        if (pattern != "raft/0*")
-        {
-            TestRun.RequireTime();
-        }
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         string victim = await FollowerAsync(cluster);
         await ComeBackAsync(cluster, victim, directory => Damage(directory, pattern));
@@ -198,9 +191,9 @@ public sealed class RejoinTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Of_damaged_directories_the_newest_is_kept()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         string victim = await FollowerAsync(cluster);
         for (int time = 1; time <= 2; time++)
@@ -266,9 +259,9 @@ public sealed class RejoinTests
     /// remember: the first accusation has to last.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_old_copy_is_refused_however_often_it_is_started()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         string victim = await FollowerAsync(cluster);
         string leader = await cluster.LeaderAsync();
@@ -313,9 +306,9 @@ public sealed class RejoinTests
     /// what they remember is a start that it never was.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_old_copy_that_was_started_often_before_it_met_anybody_is_put_aside()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = await Written(RealCluster.OfThree());
         string victim = await FollowerAsync(cluster);
         MemberId old = cluster[victim].Status.MemberId;

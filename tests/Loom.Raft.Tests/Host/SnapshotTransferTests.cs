@@ -41,9 +41,9 @@ public sealed class SnapshotTransferTests
 
     /// <summary>The state and its place in the log are one: it restarts from there, and has everything.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_was_installed_is_there_after_a_restart()
     {
-        TestRun.RequireTime();
         await using RealCluster cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);
@@ -83,13 +83,9 @@ public sealed class SnapshotTransferTests
 
     /// <summary>N5: a transfer holds nobody up who closes, on either side, and the next start fetches anew.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Closing_in_the_middle_of_a_transfer_is_quick_on_both_sides([Values] bool source)
     {
-        TestRun.RequireTime();
-        if (!source)
-        {
-            TestRun.RequireTime();
-        }
         await using RealCluster cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);

@@ -198,9 +198,9 @@ public sealed class PeerTlsTests
     /// a receive alive.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_hello_that_comes_byte_by_byte_ends_with_the_handshakes_deadline()
     {
-        TestRun.RequireTime();
         StartBoth(new LaneSettings { HandshakeLimit = 3_000_000_000 });
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Connect(IPAddress.Loopback, westPort);
@@ -320,9 +320,9 @@ public sealed class PeerTlsTests
     /// between, as a restart would.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Certificates_and_ca_are_renewed_under_way()
     {
-        TestRun.RequireTime();
         StartBoth();
         using Issuer next = Issuer.New("next", TimeSpan.FromDays(1));
         foreach (TlsMember member in (TlsMember[])[east, west])
@@ -351,9 +351,9 @@ public sealed class PeerTlsTests
     /// heartbeats flow meanwhile and a new connection gets through.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Handshakes_that_nobody_finishes_delay_no_heartbeat()
     {
-        TestRun.RequireTime();
         StartBoth(new LaneSettings { HandshakeLimit = 10_000_000_000 });
         CancellationTokenSource stop = new();
         Thread attackers = new(() => Attack(stop.Token));

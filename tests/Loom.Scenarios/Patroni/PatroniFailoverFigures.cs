@@ -15,17 +15,18 @@ namespace Loom.Scenarios.Patroni;
 /// "console;verbosity=detailed"
 /// </summary>
 [NonParallelizable]
+[Explicit("measures for minutes")]
 public sealed class PatroniFailoverFigures
 {
     private static readonly int Trials = int.Parse(
-        Environment.GetEnvironmentVariable("LOOM_FIGURES") ?? "0",
+        Environment.GetEnvironmentVariable("LOOM_FIGURES") ?? "5",
         CultureInfo.InvariantCulture
     );
 
     [Test]
     public async Task On_etcd()
     {
-        RequireTrials();
+        PatroniPair.Require();
         using EtcdTrio store = await EtcdTrio.StartAsync();
         await MeasureAsync("etcd 3.4.23", store.Endpoints);
     }
@@ -33,7 +34,7 @@ public sealed class PatroniFailoverFigures
     [Test]
     public async Task On_loom()
     {
-        RequireTrials();
+        PatroniPair.Require();
         string root = Directory.CreateTempSubdirectory("loom-patroni-store-").FullName;
         using (LoomCluster store = await LoomCluster.StartThreeAsync(root))
         {
@@ -41,15 +42,6 @@ public sealed class PatroniFailoverFigures
         }
 
         Directory.Delete(root, recursive: true);
-    }
-
-    private static void RequireTrials()
-    {
-        PatroniPair.Require();
-        if (Trials == 0)
-        {
-            Assert.Ignore("measures for minutes: LOOM_FIGURES=5 asks for five trials");
-        }
     }
 
     private static async Task MeasureAsync(string name, IEnumerable<string> endpoints)

@@ -43,9 +43,9 @@ public sealed class PatroniTests
         true,
         Description = "as a user who may nothing but what is its own; members that restart have forgotten its token"
     )]
+    [Category(Tier.Slow)]
     public async Task A_database_keeps_its_primary_loses_it_gets_it_back_and_is_switched_over(bool asUser)
     {
-        TestRun.RequireTime();
         using LoomCluster store = await LoomCluster.StartThreeAsync(root);
         if (asUser)
         {

@@ -32,9 +32,9 @@ internal sealed class AuditCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_shipper_that_goes_on_from_its_cursor_gets_each_change_once_however_the_node_is_killed()
     {
-        TestRun.RequireTime();
         ConcurrentDictionary<long, string> acknowledged = [];
         List<JsonElement> shipped = [];
         for (int life = 0; life < 3; life++)
@@ -72,9 +72,9 @@ internal sealed class AuditCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Root_follows_the_changes_of_a_user_until_the_node_stops()
     {
-        TestRun.RequireTime();
         await ServeAsync();
         Auth.AuthClient auth = new(cluster.Channel("a"));
         foreach (string name in (string[])["root", "eve"])

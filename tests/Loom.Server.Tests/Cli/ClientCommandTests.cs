@@ -206,9 +206,9 @@ internal sealed class ClientCommandTests
     /// <summary>The system takes connections for a frozen process, as it does for a listener that never accepts.</summary>
     [TestCase("put|frozen|1")]
     [TestCase("status")]
+    [Category(Tier.Slow)]
     public async Task A_frozen_endpoint_is_passed_over(string line)
     {
-        TestRun.RequireTime();
         using System.Net.Sockets.TcpListener frozen = new(System.Net.IPAddress.Loopback, 0);
         frozen.Start();
         (int code, _, string error) = await RunAsync([

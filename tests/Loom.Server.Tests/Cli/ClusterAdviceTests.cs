@@ -11,9 +11,9 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class ClusterAdviceTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Members_that_are_missing_or_hold_other_data()
     {
-        TestRun.RequireTime();
         Interop.Require("etcdctl");
         await using ServedCluster cluster = new();
         for (int i = 0; i < ServedCluster.Count; i++)
@@ -103,9 +103,9 @@ internal sealed class ClusterAdviceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_damaged_directory_of_a_single_member()
     {
-        TestRun.RequireTime();
         string directory = Directory.CreateTempSubdirectory("loom-advice-").FullName;
         try
         {

@@ -41,9 +41,9 @@ internal sealed class CompletionTests
     [TestCase("zsh -f", "autoload compinit; compinit -u -D; source <(loom completion zsh)")]
     [TestCase("zsh -f", "loom completion zsh >bin/_loom; fpath=(~/bin $fpath); autoload compinit; compinit -u -D")]
     [TestCase("fish --no-config", "loom completion fish | source")]
+    [Category(Tier.Slow)]
     public async Task A_shell_completes_commands_options_values_and_files(string program, string load)
     {
-        TestRun.RequireTime();
         string name = program.Split(' ')[0];
         Interop.Require(name, name);
         using Shell shell = new();

@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using Loom.Server.Tests.Hosting;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -112,9 +113,9 @@ internal sealed class ContextTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Commands_at_the_same_time_lose_no_context()
     {
-        Loom.TestSupport.TestRun.RequireTime();
         await Task.WhenAll(
             Enumerable.Range(0, 4).Select(i => Task.Run(() => RunAsync($"context add c{i} --endpoints h:1")))
         );

@@ -8,9 +8,9 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class EventsCommandTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_node_that_was_killed_still_tells_what_happened_before()
     {
-        TestRun.RequireTime();
         DirectoryInfo root = Directory.CreateTempSubdirectory("loom-events-");
         using (ProcessCluster cluster = new(root.FullName, ["a@fra"]))
         {

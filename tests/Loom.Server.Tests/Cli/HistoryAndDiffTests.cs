@@ -87,9 +87,9 @@ internal sealed class HistoryAndDiffTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Diff_reads_a_range_of_several_pages()
     {
-        TestRun.RequireTime();
         for (int i = 0; i < 4_100; i++)
         {
             await PutAsync($"k{i:0000}", "1");
@@ -106,9 +106,9 @@ internal sealed class HistoryAndDiffTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_program_patch_makes_the_new_value_of_the_old_one()
     {
-        TestRun.RequireTime();
         Interop.Require("patch", "patch");
         using Shell shell = new();
         Random random = new(1);

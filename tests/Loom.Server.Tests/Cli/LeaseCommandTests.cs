@@ -32,9 +32,9 @@ internal sealed class LeaseCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Renewals_go_on_at_another_endpoint_until_the_lease_ends()
     {
-        TestRun.RequireTime();
         string id = (await LoomAsync("lease grant 2")).Output.TrimEnd();
         using Relay relay = new(Node.Endpoint);
         using Shell shell = new($"{relay.Endpoint},{Node.Endpoint}");

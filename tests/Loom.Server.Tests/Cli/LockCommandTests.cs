@@ -23,9 +23,9 @@ internal sealed class LockCommandTests : WithNode
         """;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_command_runs_as_in_a_shell_and_knows_its_lock()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         CommandRun run = await shell.RunAsync(
             $$"""
@@ -42,9 +42,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task It_shares_the_queue_with_etcdctl()
     {
-        TestRun.RequireTime();
         Interop.Require("etcdctl");
         using Shell shell = new(Node.Endpoint);
         Shell.Job first = shell.Start($"{Lock} -- sh -c 'echo first >>order; read go; echo done >>order'");
@@ -72,9 +72,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_command_it_holds_until_a_signal_and_a_waiter_can_be_interrupted()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         Shell.Job holder = shell.Start($"exec {Lock}");
         await holder.SaysAsync("\t2\n");
@@ -90,9 +90,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Signals_reach_the_command_and_its_children_do_not_outlive_the_lock()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         Shell.Job job = shell.Start(
             $"""exec {Lock} -- sh -c 'trap "echo user" USR1; trap "exit 9" TERM; sleep 600 & echo >ready; while :; do wait; done'"""
@@ -106,9 +106,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task On_a_terminal_the_command_reads_the_keyboard()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         Shell.Job job = shell.StartOnTerminal($"exec {Lock} -- sh -c 'echo >ready; read word; echo got-$word'");
         await shell.ReadAsync("ready");
@@ -117,9 +117,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_that_cannot_be_renewed_stops_every_process()
     {
-        TestRun.RequireTime();
         using Relay relay = new(Node.Endpoint);
         using Shell shell = new(relay.Endpoint);
         Shell.Job job = shell.Start($"loom lock job --ttl 15 -- {Stubborn}");
@@ -131,9 +131,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_deleted_key_kills_every_process_at_once_even_after_a_failover()
     {
-        TestRun.RequireTime();
         using Relay relay = new(Node.Endpoint);
         using Shell shell = new($"{relay.Endpoint},{Node.Endpoint}");
         Shell.Job job = shell.Start($"{Lock} -- {Stubborn}");
@@ -146,9 +146,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task If_loom_is_killed_its_command_is_killed_too()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         Shell.Job job = shell.Start(
             $"exec {Lock} -- sh -c '(setsid sleep 600 &); env -i sleep 600 & echo >ready; wait'"
@@ -160,9 +160,9 @@ internal sealed class LockCommandTests : WithNode
 
     /// <summary><c>killall -9 loom</c> and <c>pkill -9 loom</c> choose by this name, and must spare the guard.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_guard_does_not_share_the_name_of_loom()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         shell.Start($"exec {Lock} -- sh -c 'echo $PPID >ready; read go'");
         string loom = await shell.ReadAsync("ready");
@@ -178,9 +178,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_command_that_ends_by_itself_may_leave_a_daemon()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         CommandRun run = await shell.RunAsync(
             $"{Lock} -- sh -c '(while [ ! -e go ]; do sleep 0.1; done; echo alive) &'; touch go"
@@ -189,9 +189,9 @@ internal sealed class LockCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_lock_is_released_although_its_token_has_ended()
     {
-        TestRun.RequireTime();
         FakeTimeProvider time = new();
         SignedTokens tokens = new(TokenKey.Of("HS256", new byte[32], null), TimeSpan.FromMinutes(5), time);
         await using TestNode node = await TestNode.StartAsync(
@@ -225,9 +225,9 @@ internal sealed class LockCommandTests : WithNode
 
     [TestCase(0.84, 143)]
     [TestCase(0.85, 137)]
+    [Category(Tier.Slow)]
     public async Task Close_to_the_end_of_the_lease_the_command_is_no_longer_asked(double used, int code)
     {
-        TestRun.RequireTime();
         Task never = new TaskCompletionSource().Task;
         CommandContext context = new()
         {

@@ -11,9 +11,9 @@ internal sealed class ProgressTests
     private const string Cleared = "\r\e[K";
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Backup_and_restore_draw_a_bar_on_a_terminal_only()
     {
-        TestRun.RequireTime();
         await using TestNode node = await TestNode.StartAsync();
         await node.Store.PutAsync("a"u8.ToArray(), new byte[1_000_000]);
         using Shell shell = new(node.Endpoint);
@@ -32,9 +32,9 @@ internal sealed class ProgressTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_added_member_is_waited_for_and_can_then_lead()
     {
-        TestRun.RequireTime();
         int[] ports = FreePorts.Take(4);
         string Url(int i) => $"http://127.0.0.1:{ports[i]}";
         using Shell shell = new(Url(0));

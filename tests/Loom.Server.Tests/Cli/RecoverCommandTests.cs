@@ -83,9 +83,9 @@ internal sealed partial class RecoverCommandTests
     /// is refused, and keeps it.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_new_cluster_may_begin_with_several_members_and_refuses_the_old_ones()
     {
-        TestRun.RequireTime();
         using ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
         foreach (string name in cluster.Names)
         {
@@ -154,9 +154,9 @@ internal sealed partial class RecoverCommandTests
 
     /// <summary>East1 and west1 acknowledge a write, and are lost. South1 and a backup of east1's disk lack it.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_old_copy_of_a_directory_does_not_prove_that_nothing_is_lost()
     {
-        TestRun.RequireTime();
         using ProcessCluster cluster = await StoppedAsync();
         string copy = Path.Combine(root, "copy");
         using (Process copying = Process.Start("cp", ["-r", cluster.DirectoryOf("east1"), copy]))
@@ -239,9 +239,9 @@ internal sealed partial class RecoverCommandTests
     [TestCase("/restored")]
     [TestCase("/records")]
     [TestCase("/cluster")]
+    [Category(Tier.Slow)]
     public async Task A_recovery_that_is_killed_is_run_again(string moment)
     {
-        TestRun.RequireTime();
         const int Records = 1000;
         string data = Path.Combine(root, "old"),
             made = Path.Combine(root, "new");

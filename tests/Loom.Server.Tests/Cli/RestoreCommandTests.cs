@@ -95,9 +95,9 @@ internal sealed class RestoreCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Three_nodes_and_a_standby_are_restored_from_one_file()
     {
-        TestRun.RequireTime();
         ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south", "south2@south/standby"]);
         foreach (string name in cluster.Names)
         {
@@ -146,9 +146,9 @@ internal sealed class RestoreCommandTests
     /// E1, S8: it begins from the backup no longer, but from what the others hand it, with what was written since.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_of_a_restored_cluster_that_loses_its_disk_is_filled_again()
     {
-        TestRun.RequireTime();
         ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
         foreach (string name in cluster.Names)
         {
@@ -198,9 +198,9 @@ internal sealed class RestoreCommandTests
 
     /// <summary>One from a backup that was taken later, one not restored at all.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Who_was_not_restored_from_the_same_file_is_refused_by_name()
     {
-        TestRun.RequireTime();
         string other = await BackupAsync(keys: 2, bytes: 1);
         ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
         Assert.That((await cluster.RestoreAsync(file, "east1")).Code, Is.Zero);
@@ -287,9 +287,9 @@ internal sealed class RestoreCommandTests
 
     /// <summary>Killed at points that are spread over the time of a whole one.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_restore_that_is_killed_leaves_what_is_refused_or_free_never_a_part_of_the_state()
     {
-        TestRun.RequireTime();
         const int Keys = 3000;
         int kills = TestRun.IsThorough ? 12 : 4;
         string large = await BackupAsync(Keys, bytes: 8_000);

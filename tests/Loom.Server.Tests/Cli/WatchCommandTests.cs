@@ -73,9 +73,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_watch_that_breaks_within_a_revision_goes_on_at_the_next_endpoint()
     {
-        TestRun.RequireTime();
         string large = new('v', 500_000);
         string[] keys = [.. Enumerable.Range(0, 10).Select(i => $"k{i}")];
         foreach (string key in keys)
@@ -101,9 +101,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_falls_silent_is_left()
     {
-        TestRun.RequireTime();
         using Relay relay = new(Node.Endpoint);
         using Shell shell = new($"{relay.Endpoint},{Node.Endpoint}");
         await PutAsync("a", "before");
@@ -117,9 +117,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_member_it_says_where_to_continue()
     {
-        TestRun.RequireTime();
         using Relay relay = new(Node.Endpoint);
         using Shell shell = new(relay.Endpoint);
         await PutAsync("a", "1");
@@ -132,9 +132,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_command_gets_each_event_and_its_failure_ends_the_watch()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         await PutAsync("a1", "x y");
         await PutAsync("a1", "zero\0");
@@ -158,9 +158,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_watch_ends_when_its_reader_has_gone()
     {
-        TestRun.RequireTime();
         using Shell shell = new(Node.Endpoint);
         await PutAsync("a", "1");
         Assert.That(
@@ -170,9 +170,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_user_sees_only_what_its_roles_allow()
     {
-        TestRun.RequireTime();
         await PutAsync("a", "1");
         await PutAsync("b", "secret");
         EnableUsers();
@@ -187,9 +187,9 @@ internal sealed class WatchCommandTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_watch_logs_in_again_when_its_token_is_no_longer_valid()
     {
-        TestRun.RequireTime();
         EnableUsers();
         using Relay relay = new(Node.Endpoint);
         using Shell shell = new($"{relay.Endpoint},{Node.Endpoint}");

@@ -14,14 +14,9 @@ namespace Loom.Server.Tests.Clients;
 internal sealed class PythonClientTests
 {
     [TestCase(false)]
-    [TestCase(true)]
+    [TestCase(true, Category = Tier.Slow)]
     public async Task Python_etcd3_does_all_that_it_can(bool mutualTls)
     {
-        if (mutualTls)
-        {
-            TestRun.RequireTime();
-        }
-
         string python = Interop.RequirePython("etcd3", "python3-etcd3");
         using CertificateFolder folder = new();
         await using ServedCluster cluster = new(clientTls: mutualTls);
@@ -67,9 +62,9 @@ internal sealed class PythonClientTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Tooz_coordinates_over_etcd3()
     {
-        TestRun.RequireTime();
         string python = Interop.RequirePython("tooz.drivers.etcd3", "python3-tooz");
         await using ServedNode node = await ServedNode.StartAsync();
         Assert.That(Run(python, "tooz_etcd3.py", node.Endpoint), Does.EndWith("done\n"));

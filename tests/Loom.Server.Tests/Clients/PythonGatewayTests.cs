@@ -12,9 +12,9 @@ namespace Loom.Server.Tests.Clients;
 internal sealed class PythonGatewayTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Python3_etcd3gw_cannot_tell_the_node_from_etcd()
     {
-        TestRun.RequireTime();
         string python = Interop.RequirePython("etcd3gw", "python3-etcd3gw");
         string script = Path.Combine(TestContext.CurrentContext.TestDirectory, "Clients/etcd3gw_calls.py");
         using EtcdProcess etcd = await EtcdProcess.StartAsync();

@@ -7,6 +7,7 @@ namespace Loom.Server.Tests.Docs;
 /// pages start a cluster.
 /// </summary>
 [NonParallelizable]
+[Category(Tier.Slow)]
 internal sealed class PageCommandsTests
 {
     private static IEnumerable<string> Pages() =>
@@ -15,7 +16,6 @@ internal sealed class PageCommandsTests
     [SetUp]
     public void RequirePrograms()
     {
-        TestRun.RequireTime();
         Interop.Require("etcd");
         Interop.Require("etcdctl");
         Interop.Require("curl", "curl");

@@ -26,9 +26,9 @@ internal sealed class BugReportTests
     private static readonly string[] Root = ["--user", "root:password-" + Secret];
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_report_has_the_facts_and_no_secret_online_and_from_directories()
     {
-        TestRun.RequireTime();
         using CertificateFolder tls = new();
         tls.Write("peer", tls.Issuer.Issue("peer", ["127.0.0.1"], CertificateUse.Server | CertificateUse.Client));
         await using ServedCluster cluster = new(peerTls: true);

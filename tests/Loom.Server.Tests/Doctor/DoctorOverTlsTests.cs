@@ -11,11 +11,9 @@ namespace Loom.Server.Tests.Doctor;
 
 /// <summary>The doctor on client ports with TLS: that of an application, and that of a node which asks for certificates.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class DoctorOverTlsTests
 {
-    [SetUp]
-    public void RequireTime() => TestRun.RequireTime();
-
     [Test]
     public async Task An_application_tells_of_its_own_client_endpoint()
     {

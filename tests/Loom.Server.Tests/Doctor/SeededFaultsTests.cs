@@ -12,11 +12,9 @@ namespace Loom.Server.Tests.Doctor;
 /// other. No fault is faked inside Loom.
 /// </summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class SeededFaultsTests
 {
-    [SetUp]
-    public void RequireTime() => TestRun.RequireTime();
-
     [Test]
     public async Task Faults_of_disks()
     {

@@ -22,12 +22,11 @@ internal sealed class AuthDifferentialTests
     private static readonly string[] Roles = ["r", "s", "t"];
 
     [TestCase(1)]
-    [TestCase(2)]
-    [TestCase(3)]
-    [TestCase(4)]
+    [TestCase(2, Category = Tier.Full)]
+    [TestCase(3, Category = Tier.Full)]
+    [TestCase(4, Category = Tier.Full)]
     public async Task Random_calls_of_users_have_etcd_s_answers(int seed)
     {
-        TestRun.RequireTimeFor(seed);
         using EtcdProcess etcd = await EtcdProcess.StartAsync("--bcrypt-cost", "4");
         await using ServedNode node = await ServedNode.StartAsync();
         Pair both = new(etcd.Channel.CreateCallInvoker(), node.Channel.CreateCallInvoker());

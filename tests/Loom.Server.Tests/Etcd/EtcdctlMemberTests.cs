@@ -25,9 +25,9 @@ internal sealed partial class EtcdctlMemberTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Members_are_added_promoted_updated_and_removed()
     {
-        TestRun.RequireTime();
         Interop.Require("etcdctl");
         ServeProcess first = Start(
             0,

@@ -132,15 +132,18 @@ internal sealed class EtcdctlTests
     }
 
     [Test]
-    public void Alarms_are_listed_and_disarmed()
+    public async Task Alarms_are_listed_and_disarmed()
     {
+        // Only the library can raise Loom's own alarm, so this node runs in the test's process.
+        await using TestNode own = await TestNode.StartAsync();
+        string Ctl(params string[] arguments) => Interop.Run("etcdctl", ["--endpoints", own.Endpoint, .. arguments]);
         Assert.That(Ctl("alarm", "list"), Is.Empty);
-        node.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, 7).AsTask().GetAwaiter().GetResult();
-        node.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, 7).AsTask().GetAwaiter().GetResult();
+        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, 7);
+        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, 7);
         Assert.That(Ctl("alarm", "list"), Is.EqualTo("memberID:7 alarm:NOSPACE \n"), "both of ours are one of etcd's");
         Assert.That(Ctl("endpoint", "status"), Does.Contain("memberID:7 alarm:NOSPACE "));
         Assert.That(
-            Interop.Run("etcdctl", ["--endpoints", node.Endpoint, "put", "a", "3"], mayFail: true),
+            Interop.Run("etcdctl", ["--endpoints", own.Endpoint, "put", "a", "3"], mayFail: true),
             Does.Contain("etcdserver: mvcc: database space exceeded")
         );
         Assert.That(Ctl("alarm", "disarm"), Is.EqualTo("memberID:7 alarm:NOSPACE \n"));
@@ -179,8 +182,15 @@ internal sealed class EtcdctlTests
         {
             Assert.That(Ctl("snapshot", "save", file), Does.Contain($"Snapshot saved at {file}"));
             Loom.Store.LoomBackupReport report = Loom.Store.LoomBackup.Verify(file);
-            Assert.That(report.Revision, Is.EqualTo(node.Store.Status.Revision.Number));
-            Assert.That(report.Keys, Is.EqualTo(node.Store.Status.Keys));
+            Etcdserverpb.RangeResponse all = node.Kv.Range(
+                new()
+                {
+                    Key = Google.Protobuf.ByteString.CopyFrom(0),
+                    RangeEnd = Google.Protobuf.ByteString.CopyFrom(0),
+                    CountOnly = true,
+                }
+            );
+            Assert.That((report.Revision, report.Keys), Is.EqualTo((all.Header.Revision, all.Count)));
         }
         finally
         {

@@ -24,6 +24,7 @@ internal sealed class TranscriptTests
     }
 
     [TestCaseSource(nameof(Scripts))]
+    [Category(Tier.Full)]
     public async Task Etcd_answers_as_recorded(string script)
     {
         string? directory = RecordDirectory();
@@ -32,7 +33,8 @@ internal sealed class TranscriptTests
         if (directory is not null)
         {
             await File.WriteAllTextAsync(Path.Combine(directory, script + ".txt"), now);
-            Assert.Ignore($"recorded to {directory}/{script}.txt");
+            await TestContext.Out.WriteLineAsync($"recorded to {directory}/{script}.txt");
+            return;
         }
 
         Compare(now, Recorded(script));
@@ -104,20 +106,9 @@ internal sealed class TranscriptTests
             _ => LeaseScript.Calls(),
         };
 
-    /// <summary>
-    /// Where new records go. None: those that there are, are compared with etcd, which says nothing of Loom and needs
-    /// time.
-    /// </summary>
-    internal static string? RecordDirectory()
-    {
-        if (Environment.GetEnvironmentVariable("LOOM_RECORD") is { Length: > 0 } directory)
-        {
-            return directory;
-        }
-
-        TestRun.RequireTime();
-        return null;
-    }
+    /// <summary>Where new records go. Null: the records that exist are compared with etcd.</summary>
+    internal static string? RecordDirectory() =>
+        Environment.GetEnvironmentVariable("LOOM_RECORD") is { Length: > 0 } directory ? directory : null;
 
     internal static string Recorded(string script) =>
         File.ReadAllText(Path.Combine(TestContext.CurrentContext.TestDirectory, $"Etcd/Transcripts/{script}.txt"));

@@ -18,10 +18,10 @@ internal sealed class WatchDifferentialTests
 {
     private const int Calls = 400;
 
-    [Test]
-    public async Task Watches_are_told_what_etcd_tells([Values(1, 2)] int seed)
+    [TestCase(1)]
+    [TestCase(2, Category = Tier.Full)]
+    public async Task Watches_are_told_what_etcd_tells(int seed)
     {
-        TestRun.RequireTimeFor(seed);
         using EtcdProcess etcd = await EtcdProcess.StartAsync();
         await using ServedNode node = await ServedNode.StartAsync();
         using Side theirs = new(etcd.Channel),

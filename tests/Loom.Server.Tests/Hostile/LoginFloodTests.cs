@@ -23,14 +23,9 @@ internal sealed class LoginFloodTests
     [TestCase("1.1", false)]
     [TestCase("1.1", true)]
     [TestCase("2.0", true)]
+    [Category(Tier.Slow)]
     public async Task Logins_whose_clients_have_left_cost_nothing(string version, bool tls)
     {
-        TestRun.RequireTime();
-        if (tls)
-        {
-            TestRun.RequireTime();
-        }
-
         using CertificateFolder folder = new();
         await using TestNode node = await TestNode.StartAsync(
             options: new LoomOptions { PasswordCost = 11 },

@@ -11,9 +11,9 @@ internal sealed class PageLimitsTests
 {
     /// <summary>A login needs no token, and its parsed body is held while the password waits for its turn.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Values_are_counted_before_a_login_is_parsed()
     {
-        TestRun.RequireTime();
         await using TestNode node = await TestNode.StartAsync();
         using HttpClient http = new();
         string zeros = string.Join(',', Enumerable.Repeat(0, 1000));
@@ -22,9 +22,9 @@ internal sealed class PageLimitsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_large_answer_holds_its_memory_until_its_client_has_it()
     {
-        TestRun.RequireTime();
         const string Key = """{"key":"aw=="}""";
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with

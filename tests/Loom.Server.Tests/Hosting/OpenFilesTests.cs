@@ -27,14 +27,10 @@ internal sealed class OpenFilesTests
     /// Method: one machine opens more connections than the process may hold, silent ones or such that have made a
     /// request; then another machine writes values that make the runtime collect.
     /// </summary>
-    [Test]
-    public async Task More_connections_than_files_do_not_end_the_node([Values] bool silent)
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task More_connections_than_files_do_not_end_the_node(bool silent)
     {
-        if (silent)
-        {
-            TestRun.RequireTime();
-        }
-
         int port = FreePorts.Take();
         using ServeProcess serve = new(
             directory,

@@ -108,9 +108,9 @@ internal sealed class ServeProcessTests
     /// A watch of the working directory covers the data directory in it, and each write to the log wakes a thread.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_web_host_neither_reads_nor_watches_the_working_directory()
     {
-        TestRun.RequireTime();
         await File.WriteAllTextAsync(Path.Combine(directory, "appsettings.json"), "no JSON");
         using ServeProcess serve = new(
             directory,

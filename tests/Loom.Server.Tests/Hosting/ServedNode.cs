@@ -28,21 +28,6 @@ internal sealed class ServedNode : IAsyncDisposable
 
     public KV.KVClient Kv => new(Channel);
 
-    /// <summary>What the member holds. A test that asks for it is skipped for the published program.</summary>
-    public Loom.Store.LoomStore Store
-    {
-        get
-        {
-            if (node is not TestNode here)
-            {
-                Assert.Ignore("looks into the node, which it cannot with LOOM_APP");
-                throw new InvalidOperationException();
-            }
-
-            return here.Store;
-        }
-    }
-
     /// <param name="tls">The certificates of its port; null: cleartext.</param>
     /// <param name="mutual">Clients need a certificate, too.</param>
     public static async Task<ServedNode> StartAsync(CertificateFolder? tls = null, bool mutual = false)

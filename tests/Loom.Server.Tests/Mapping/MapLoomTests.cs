@@ -55,9 +55,9 @@ internal sealed class MapLoomTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_client_that_never_finishes_does_not_hold_the_host()
     {
-        TestRun.RequireTime();
         await using WebMember member = await StartAsync(new WebMember());
         using RawHttp2 client = await RawHttp2.ConnectAsync(member.ClientAddress);
 

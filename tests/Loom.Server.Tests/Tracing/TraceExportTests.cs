@@ -35,9 +35,9 @@ internal sealed class TraceExportTests
     public void RemoveDirectory() => Directory.Delete(directory, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_trace_leads_from_the_client_to_each_datacenter_and_loom_why_names_the_link()
     {
-        TestRun.RequireTime();
         await using OtlpReceiver collector = new(grpc: true);
         await collector.StartAsync();
         using ProcessCluster cluster = new(directory, ["east1@east", "west1@west", "south1@south"]);
@@ -77,9 +77,9 @@ internal sealed class TraceExportTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_gateway_continues_a_trace_and_variables_alone_turn_the_export_on()
     {
-        TestRun.RequireTime();
         await using OtlpReceiver collector = new(grpc: false);
         (ServeProcess started, string url) = await ServeAsync(
             new() { ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf", ["OTEL_SERVICE_NAME"] = "settings" },
@@ -106,9 +106,9 @@ internal sealed class TraceExportTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_collector_that_never_answers_holds_up_neither_writes_nor_the_stop()
     {
-        TestRun.RequireTime();
         using TcpListener silent = new(IPAddress.Loopback, FreePorts.Take());
         silent.Start();
 

@@ -9,18 +9,17 @@ namespace Loom.Simulation.Tests;
 /// </summary>
 internal sealed class MutationTests
 {
-    private static IEnumerable<MutationLine> Simulated => MutationTable.Read().Where(l => l.Seed is not null);
+    // The checker "runaway" waits for 1.5 million steps.
+    private static IEnumerable<TestCaseData> Simulated =>
+        MutationTable
+            .Read()
+            .Where(line => line.Seed is not null)
+            .Select(line => line.By == "runaway" ? new TestCaseData(line).SetCategory(Tier.Slow) : new(line));
 
     [TestCaseSource(nameof(Simulated))]
     [Parallelizable(ParallelScope.All)]
     public void A_broken_rule_is_caught(MutationLine mutation)
     {
-        // That checker waits for 1.5 million steps.
-        if (mutation.By == "runaway")
-        {
-            TestRun.RequireTime();
-        }
-
         SeedReport report = MutationTable.Run(mutation.Name, mutation.Seed!.Value);
         Assert.That(
             report.Failure,

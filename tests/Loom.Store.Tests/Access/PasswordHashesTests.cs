@@ -15,9 +15,9 @@ internal sealed class PasswordHashesTests
     /// are begun before the first, which takes long, can end.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_more_than_256_passwords_wait_and_who_gives_up_leaves_his_place()
     {
-        TestRun.RequireTime();
         PasswordHashes hashes = new(cost: 12);
         for (int round = 0; round < 2; round++)
         {
@@ -77,9 +77,9 @@ internal sealed class PasswordHashesTests
     /// thread's priority, while a long hash runs and after it.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_hash_yields_the_processor_to_all_other_threads()
     {
-        TestRun.RequireTime();
         if (!OperatingSystem.IsLinux())
         {
             Assert.Ignore("The priorities are Linux's.");

@@ -17,9 +17,9 @@ internal sealed class HugeEntryTests
     private long index;
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_delete_of_many_keys_is_seen_whole_holds_up_no_reader_and_travels_in_snapshots()
     {
-        TestRun.RequireTime();
         using LoomStateMachine machine = Open();
         for (int from = 0; from < Keys; from += 1000)
         {

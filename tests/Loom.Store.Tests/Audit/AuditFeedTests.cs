@@ -119,9 +119,9 @@ internal sealed class AuditFeedTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_follower_sees_the_end_of_a_lease_and_ends_when_it_is_root_no_more()
     {
-        TestRun.RequireTime();
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
@@ -141,9 +141,9 @@ internal sealed class AuditFeedTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_large_delete_comes_in_parts_between_which_a_reader_can_go_on()
     {
-        TestRun.RequireTime();
         await using LoomStore store = await OpenAsync();
         string[] keys = [.. Enumerable.Range(100, 100).Select(i => i + new string('k', 4000))];
         await Task.WhenAll(keys.Select(key => PutAsync(store, key)));
@@ -163,9 +163,9 @@ internal sealed class AuditFeedTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task All_members_have_one_feed_and_a_snapshot_leaves_a_gap_that_another_member_fills()
     {
-        TestRun.RequireTime();
         await using ThreeMembers cluster = await ThreeMembers.StartAsync(Root, options =>
             (options.AuditRetentionBytes, options.SnapshotCount, options.SnapshotCatchUpEntries) = (64 << 20, 20, 0)
         );

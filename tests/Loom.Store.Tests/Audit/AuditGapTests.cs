@@ -15,9 +15,9 @@ namespace Loom.Store.Tests.Audit;
 internal sealed class AuditGapTests : AuditFixture
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_restart_leaves_no_gap_but_a_time_without_the_feed_does()
     {
-        TestRun.RequireTime();
         await WriteAsync("a");
         await using (LoomStore store = await OpenAsync(checkpointAfter: 1))
         {
@@ -53,9 +53,9 @@ internal sealed class AuditGapTests : AuditFixture
     [TestCase(0.3)]
     [TestCase(0.7)]
     [TestCase(1.0)]
+    [Category(Tier.Slow)]
     public async Task A_replay_fills_a_torn_feed_and_repeats_nothing(double kept)
     {
-        TestRun.RequireTime();
         List<AuditRecord> before;
         await using (LoomStore store = await OpenAsync())
         {
@@ -78,9 +78,9 @@ internal sealed class AuditGapTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_disk_that_refuses_the_feed_stops_no_write_and_leaves_a_gap()
     {
-        TestRun.RequireTime();
         await File.WriteAllTextAsync(Folder, "in the way");
         await using (LoomStore store = await OpenAsync())
         {
@@ -96,9 +96,9 @@ internal sealed class AuditGapTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Damage_is_a_gap_and_later_changes_are_recorded()
     {
-        TestRun.RequireTime();
         await using (LoomStore store = await OpenAsync(checkpointAfter: 1))
         {
             await PutAsync(store, "a", "damaged", "c");
@@ -120,9 +120,9 @@ internal sealed class AuditGapTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_start_keeps_the_bytes_of_a_file_whose_first_frame_is_damaged()
     {
-        TestRun.RequireTime();
         await using (LoomStore store = await OpenAsync(checkpointAfter: 1))
         {
             await PutAsync(store, "evidence");
@@ -170,9 +170,9 @@ internal sealed class AuditGapTests : AuditFixture
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Retention_bounds_the_files_and_tells_a_reader_that_it_has_overtaken()
     {
-        TestRun.RequireTime();
         await using LoomStore store = await OpenAsync(retention: 1 << 20);
         await PutAsync(store, "first");
         await using IAsyncEnumerator<AuditRecord> slow = store

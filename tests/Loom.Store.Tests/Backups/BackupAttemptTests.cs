@@ -83,14 +83,10 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         Assert.That(Names(), Is.EqualTo(new[] { Path.GetFileName(good) }));
     }
 
-    [Test]
-    public async Task A_backup_leaves_room_for_a_member_on_the_same_disk([Values] bool fillsMeanwhile)
+    [TestCase(false)]
+    [TestCase(true, Category = Tier.Slow)]
+    public async Task A_backup_leaves_room_for_a_member_on_the_same_disk(bool fillsMeanwhile)
     {
-        if (fillsMeanwhile)
-        {
-            TestRun.RequireTime();
-        }
-
         await using LoomStore store = await OpenAsync(keep: 1);
         string good = (await Attempt(store).RunAsync(Start, default)).Path;
         for (int i = 0; i < (fillsMeanwhile ? 10 : 0); i++)

@@ -16,13 +16,11 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Backups;
 
 /// <summary>Stores that take backups by themselves, on a real disk and by the real clock.</summary>
+[Category(Tier.Slow)]
 internal sealed class ScheduledBackupsTests : BackupFolderTest
 {
     private const string LastSuccess = "loom.backup.last_success_timestamp";
     private const string Failures = "loom.backup.failures";
-
-    [SetUp]
-    public void NeedsTime() => TestRun.RequireTime();
 
     [Test]
     public async Task A_host_takes_backups_from_its_configuration_and_a_store_is_restored_from_one()

@@ -42,9 +42,9 @@ internal sealed class ClusterEventsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_works_without_its_file_and_saves_its_events_when_it_can()
     {
-        TestRun.RequireTime();
         Directory.CreateDirectory(JournalPath);
         await using (LoomStore store = await OpenAsync())
         {
@@ -59,9 +59,9 @@ internal sealed class ClusterEventsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Only_root_reads_events()
     {
-        TestRun.RequireTime();
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
 
@@ -73,9 +73,9 @@ internal sealed class ClusterEventsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_member_tells_what_all_saw_of_a_loss_a_return_and_a_change_of_members()
     {
-        TestRun.RequireTime();
         await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, _ => { });
         await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m1", Datacenter: "dc1" });
 

@@ -13,10 +13,14 @@ internal sealed class JobFaultTests
 {
     private const int Steps = 3;
 
-    [Test]
-    public async Task Every_job_ends_and_each_of_its_writes_is_applied_once([Range(1, 6)] int seed)
+    [TestCase(1)]
+    [TestCase(2, Category = Tier.Full)]
+    [TestCase(3, Category = Tier.Full)]
+    [TestCase(4, Category = Tier.Full)]
+    [TestCase(5, Category = Tier.Full)]
+    [TestCase(6, Category = Tier.Full)]
+    public async Task Every_job_ends_and_each_of_its_writes_is_applied_once(int seed)
     {
-        TestRun.RequireTimeFor(seed);
         await using Storm storm = new(seed);
         for (int i = 0; i < TestRun.Samples(600); i++)
         {

@@ -28,17 +28,12 @@ internal sealed class FullDiskTests
     /// Goal: whatever is appended after a reservation is written into space that was taken. Method: a disk that ends
     /// somewhere; records of all sizes, each batch reserved; every write is looked at.
     /// </summary>
-    [TestCase(70, 1)]
+    [TestCase(70, 1, Category = Tier.Slow)]
     [TestCase(3_000, 2)]
     [TestCase(400_000, 3)]
     [TestCase(FasterRecordStore.MaxRecordBytes, 4)]
     public void Nothing_is_written_where_no_space_was_taken(int largest, int seed)
     {
-        if (largest < 100)
-        {
-            TestRun.RequireTime();
-        }
-
         RecordStoreOptions options = new()
         {
             IndexBytes = 1 << 20,

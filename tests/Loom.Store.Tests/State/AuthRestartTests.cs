@@ -154,9 +154,9 @@ internal sealed class AuthRestartTests
     /// Method: a token of four seconds, used on one member for ten.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_token_in_use_on_one_member_lives_on_all()
     {
-        TestRun.RequireTime();
         LoomStore[] stores = await OpenThreeAsync(TimeSpan.FromSeconds(4));
         try
         {
@@ -190,9 +190,9 @@ internal sealed class AuthRestartTests
     /// as a process that dies leaves it, without a checkpoint behind the login, so the whole log is replayed.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_token_that_has_ended_stays_ended_after_a_restart()
     {
-        TestRun.RequireTime();
         LoomOptions options = One("live"),
             copy = One("copy");
         options.AuthTokenTimeToLive = copy.AuthTokenTimeToLive = TimeSpan.FromSeconds(10);

@@ -5,11 +5,9 @@ using static Loom.Store.Tests.Tracing.ObservedCluster;
 namespace Loom.Store.Tests.Tracing;
 
 /// <summary>Goal: a report names the fault that a test has made. No test sets an upper limit on a time.</summary>
+[Category(Tier.Slow)]
 internal sealed class WriteFaultTests
 {
-    [SetUp]
-    public void RequireTime() => TestRun.RequireTime();
-
     [Test]
     public async Task A_long_link_is_the_cause_on_the_leader_on_a_follower_and_on_a_standby()
     {

@@ -94,9 +94,9 @@ internal sealed class WriteReportTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Only_root_sees_the_keys_of_slow_writes_and_a_stranger_sees_nothing()
     {
-        TestRun.RequireTime();
         await using LoomStore guarded = await OpenAsync("guarded");
         await guarded.Auth.AddUserAsync("root", null);
         await guarded.Auth.GrantRoleAsync("root", "root");

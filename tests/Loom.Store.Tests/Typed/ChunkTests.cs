@@ -13,9 +13,9 @@ internal sealed class ChunkTests
     private static readonly byte[] New = Bytes(2, 700);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_largest_value_goes_to_a_real_disk_and_survives_a_restart()
     {
-        TestRun.RequireTime();
         LoomOptions options = new()
         {
             DataDirectory = Directory.CreateTempSubdirectory("loom-chunks-").FullName,

@@ -11,13 +11,9 @@ namespace Loom.Page.Tests;
 internal sealed class ScreenshotTests : BrowserTest
 {
     [Test]
+    [Explicit("writes the pictures in docs/images")]
     public async Task The_demo_is_photographed()
     {
-        if (Environment.GetEnvironmentVariable("PAGE_SCREENSHOTS") != "1")
-        {
-            Assert.Ignore("PAGE_SCREENSHOTS=1 writes the pictures in docs/images");
-        }
-
         using LoomProcess demo = new("demo", "--seconds", "150", "--wan", "20,40,60");
         string url = Regex.Match(await demo.LineAsync("in a browser"), @"http\S+").Value;
         await Tab.GotoAsync(url);

@@ -1,4 +1,5 @@
 using Loom.Server.Tests.Hosting;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Etcd.Gateway;
 
@@ -21,6 +22,7 @@ internal sealed class GatewayTranscriptTests
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task Etcd_s_gateway_answers_as_recorded()
     {
         string? directory = TranscriptTests.RecordDirectory();
@@ -29,7 +31,8 @@ internal sealed class GatewayTranscriptTests
         if (directory is not null)
         {
             await File.WriteAllTextAsync(Path.Combine(directory, "gateway.txt"), now);
-            Assert.Ignore($"recorded to {directory}/gateway.txt");
+            await TestContext.Out.WriteLineAsync($"recorded to {directory}/gateway.txt");
+            return;
         }
 
         TranscriptTests.Compare(now, TranscriptTests.Recorded("gateway"));

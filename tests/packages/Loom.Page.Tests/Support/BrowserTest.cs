@@ -7,6 +7,7 @@ using NUnit.Framework.Interfaces;
 namespace Loom.Page.Tests.Support;
 
 /// <summary>A tab of Debian's chromium for each test. A fault of a script, or of the content policy, fails the test.</summary>
+[Category(Tier.Slow)]
 internal abstract class BrowserTest
 {
     private const string Chromium = "/usr/bin/chromium";
@@ -32,7 +33,6 @@ internal abstract class BrowserTest
     [SetUp]
     public async Task OpenTabAsync()
     {
-        TestRun.RequireTime();
         if (!File.Exists(Chromium))
         {
             TestRun.Lack("chromium is not installed");
