@@ -287,3 +287,34 @@ tests:
             exp_annotations:
               summary: a has no good backup of the last 26 hours.
               description: Run loom events, which says why. If the schedule is not daily, change the hours of this rule.
+
+  - name: LoomCertificateExpiring
+    interval: 4m
+    input_series:
+      - {series: 'loom_peer_certificate_expiry_timestamp_seconds{job="loom", instance="a", use="peer CA"}', values: 2595600x40}
+      - {series: 'loom_peer_certificate_start_timestamp_seconds{job="loom", instance="a", use="peer CA"}', values: -30000000x40}
+      - {series: 'loom_client_certificate_expiry_timestamp_seconds{job="loom", instance="a", use="client certificate"}', values: 86400x40}
+      - {series: 'loom_client_certificate_start_timestamp_seconds{job="loom", instance="a", use="client certificate"}', values: 0x40}
+    alert_rule_test:
+      - {alertname: LoomCertificateExpiring, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomCertificateExpiring
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, instance: a, use: peer CA}
+            exp_annotations:
+              summary: The peer CA of a expires within 30 days.
+              description: Renew it, and replace its files. No restart is needed.
+
+  - name: LoomCertificateExpired
+    interval: 4m
+    input_series:
+      - {series: 'loom_client_certificate_expiry_timestamp_seconds{job="loom", instance="a", use="client certificate"}', values: 3600x40}
+    alert_rule_test:
+      - {alertname: LoomCertificateExpired, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomCertificateExpired
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loom, instance: a, use: client certificate}
+            exp_annotations:
+              summary: The client certificate of a has expired.
+              description: New connections fail, and a member that restarts cannot return. Replace the files.

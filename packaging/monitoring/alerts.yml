@@ -125,6 +125,30 @@ groups:
           summary: "{{ $labels.instance }} uses more than 70 % of its file descriptors."
           description: Near the limit, the member refuses new clients. Raise LimitNOFILE=, or find the client that leaks connections.
 
+      # A program renews a short certificate after two thirds of its life, so only the last quarter counts.
+      - alert: LoomCertificateExpiring
+        expr: |
+          (loom_peer_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+            and loom_peer_certificate_expiry_timestamp_seconds - time()
+              < (loom_peer_certificate_expiry_timestamp_seconds - loom_peer_certificate_start_timestamp_seconds) / 4)
+          or
+          (loom_client_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+            and loom_client_certificate_expiry_timestamp_seconds - time()
+              < (loom_client_certificate_expiry_timestamp_seconds - loom_client_certificate_start_timestamp_seconds) / 4)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The {{ $labels.use }} of {{ $labels.instance }} expires within 30 days.
+          description: Renew it, and replace its files. No restart is needed.
+
+      - alert: LoomCertificateExpired
+        expr: loom_peer_certificate_expiry_timestamp_seconds < time() or loom_client_certificate_expiry_timestamp_seconds < time()
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The {{ $labels.use }} of {{ $labels.instance }} has expired.
+          description: New connections fail, and a member that restarts cannot return. Replace the files.
+
       # Only members with --backup-schedule have these two metrics.
       - alert: LoomBackupFails
         expr: increase(loom_backup_failures_total[2h]) > 0 and time() - loom_backup_last_success_timestamp_seconds > 7200

@@ -156,7 +156,7 @@ class Installed(Case):
 
         eventually(enable_users)
         loom = f"loom --endpoints {url} --insecure-skip-tls-verify --user root:secret"
-        for command in ["put greeting hello", "backup --force /root/backup", "status"]:
+        for command in ["put greeting hello", "backup save --force /root/backup", "status"]:
             eventually(lambda: sh(f"{loom} {command}"))
         self.assertIn("process_open_fds", curl(f"{url}/metrics"))
         # What it finds depends on the host. It is here for the calls that it lets the members make.

@@ -144,10 +144,27 @@ public sealed class LoomAuth
         CancellationToken cancellationToken
     )
     {
+        await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        return await CheckPasswordLocallyAsync(user, password, origin, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// As <see cref="CheckPasswordAsync"/>, by what this replica has applied. It needs no quorum, so it accepts a password
+    /// that was changed elsewhere meanwhile. An identity with the returned auth revision ends when this replica applies
+    /// that change. So it never writes, and never reads a key, after the change.
+    /// </summary>
+    /// <exception cref="LoomException">As there. StateAwaited: this member has no data yet.</exception>
+    public async ValueTask<AuthStatus> CheckPasswordLocallyAsync(
+        string user,
+        string password,
+        string origin,
+        CancellationToken cancellationToken
+    )
+    {
         ArgumentNullException.ThrowIfNull(user);
         ArgumentNullException.ThrowIfNull(password);
         ArgumentNullException.ThrowIfNull(origin);
-        await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        access.ThrowIfClosed();
         AuthState auth = machine.Serving.Auth.State;
         await VerifyAsync(auth, user, password, origin, cancellationToken).ConfigureAwait(false);
         return new AuthStatus(new Revision(machine.Revision), auth.IsEnabled, auth.Revision);
@@ -297,11 +314,13 @@ public sealed class LoomAuth
     /// Refuses a caller of whom nothing is known, by what this replica has applied. For what a server gives to any user
     /// and the store does not judge, such as <see cref="ILoomStore.Status"/>.
     /// </summary>
+    /// <returns>The user's name; null while authentication is not enabled, and for the embedding process.</returns>
     /// <exception cref="LoomException">AuthenticationRequired, InvalidToken.</exception>
-    public async ValueTask RequireUserAsync(CancellationToken cancellationToken = default)
+    public async ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken = default)
     {
         await access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
         access.RequireUser();
+        return access.NameIn(access.Auth.State);
     }
 
     /// <summary>

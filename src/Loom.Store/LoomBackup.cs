@@ -90,4 +90,26 @@ public static partial class LoomBackup
             )
             .ConfigureAwait(false);
     }
+
+    /// <summary>
+    /// Copies a backup to a stream, such as a pipe, and verifies it on the way. It holds one chunk in memory, and writes
+    /// no file. The report's path is "-". If it throws, the caller must discard what the destination has got.
+    /// </summary>
+    /// <param name="source"><see cref="ILoomStore.OpenBackupAsync"/>, or what came of one.</param>
+    /// <param name="destination">It is flushed and stays open. Making it durable is up to the caller.</param>
+    /// <param name="keys">The newest one encrypts. Null: the copy is not encrypted.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    /// <exception cref="LoomException">Corruption: what arrived is no whole backup.</exception>
+    /// <exception cref="IOException">The source broke off, or the destination cannot be written.</exception>
+    public static Task<LoomBackupReport> CopyAsync(
+        Stream source,
+        Stream destination,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(source);
+        ArgumentNullException.ThrowIfNull(destination);
+        return Task.Run(() => BackupCopy.Run(source, destination, keys, cancellationToken), cancellationToken);
+    }
 }

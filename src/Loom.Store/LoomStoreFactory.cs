@@ -74,6 +74,7 @@ internal static class LoomStoreFactory
             {
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
+                Certificates = MonitorCertificates(copy),
             };
             new PageAnswers(replica, metrics.Times).Register(node.Questions);
             replica.AnswerDoctor();
@@ -112,6 +113,31 @@ internal static class LoomStoreFactory
             }
 
             throw;
+        }
+    }
+
+    /// <summary>The node has opened these files, and logs their renewals.</summary>
+    private static CertificateMonitor? MonitorCertificates(LoomOptions options)
+    {
+        if (options.PeerTls is not { } tls)
+        {
+            return null;
+        }
+
+        try
+        {
+            TlsFiles files = new(tls, static () => MonotonicClock.Nanoseconds, NullLogger.Instance);
+            return new CertificateMonitor(
+                "peer",
+                () => CertificateFacts.InUse("peer", files),
+                StoreMetrics.MeterOf(options.Name, options.DataDirectory),
+                Log(options),
+                TimeProvider.System
+            );
+        }
+        catch (TlsFileException exception)
+        {
+            throw new LoomException(LoomErrorCode.CannotOpen, $"LOOM1019: {exception.Message}; {exception.Fix}.");
         }
     }
 

@@ -33,7 +33,7 @@ public sealed class ScheduledBackupTests
     public async Task CreateRootAsync()
     {
         root = Directory.CreateTempSubdirectory("loom-backups-").FullName;
-        await RunAsync("backups", "key", KeyFile);
+        await RunAsync("backup", "key", KeyFile);
     }
 
     [TearDown]
@@ -69,7 +69,7 @@ public sealed class ScheduledBackupTests
         }
 
         string backup = LoomBackup.List(Folder).Last(file => file.Member == "south").Path;
-        await RunAsync("backups", "test", backup, "--backup-key-file", KeyFile);
+        await RunAsync("backup", "test", backup, "--backup-key-file", KeyFile);
         List<LoomProcess> members = [];
         using LoomCluster restored = await LoomCluster.StartThreeAsync(Path.Combine(root, "new"), node =>
         {

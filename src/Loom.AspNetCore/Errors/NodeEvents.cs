@@ -9,5 +9,6 @@ internal static class NodeEvents
     public static readonly EventId TooManyConnections = new(5002, nameof(TooManyConnections));
     public static readonly EventId ClientRefused = new(5003, nameof(ClientRefused));
     public static readonly EventId EndpointOpen = new(5004, nameof(EndpointOpen));
+    public static readonly EventId LocalLogin = new(5011, nameof(LocalLogin));
     public static readonly EventId PageAction = new(5101, nameof(PageAction));
 }

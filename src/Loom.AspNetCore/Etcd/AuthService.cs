@@ -1,20 +1,13 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Tokens;
 using Loom.Server.Etcd.Translation;
-using Loom.Shared;
 using Loom.Store;
 using Wire = Loom.Server.Etcd.Protos;
 
 namespace Loom.Server.Etcd;
 
 /// <summary>etcd's Auth: each method is one translation and one call; who may make it is the store's to say.</summary>
-internal sealed class AuthService(
-    Callers callers,
-    HeaderSource headers,
-    RefusedLogins refused,
-    SignedTokens? signed = null
-) : Wire.Auth.AuthBase
+internal sealed class AuthService(Callers callers, HeaderSource headers, Logins logins) : Wire.Auth.AuthBase
 {
     public override Task<Wire.AuthEnableResponse> AuthEnable(
         Wire.AuthEnableRequest request,
@@ -59,40 +52,13 @@ internal sealed class AuthService(
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            try
+            HttpContext http = context.GetHttpContext();
+            LoginRequest login = new(request.Name, request.Password, http.Connection.RemoteIpAddress, context.Peer)
             {
-                if (signed is not null)
-                {
-                    signed.RequireIssuer();
-                    AuthStatus right = await auth.CheckPasswordAsync(
-                            request.Name,
-                            request.Password,
-                            OriginOf(context),
-                            context.CancellationToken
-                        )
-                        .ConfigureAwait(false);
-                    return new Wire.AuthenticateResponse
-                    {
-                        Header = headers.At(right.Revision),
-                        Token = signed.Issue(request.Name, right.AuthRevision),
-                    };
-                }
-
-                AuthToken token = await auth.AuthenticateAsync(
-                        request.Name,
-                        request.Password,
-                        OriginOf(context),
-                        context.CancellationToken
-                    )
-                    .ConfigureAwait(false);
-                return new Wire.AuthenticateResponse { Header = headers.At(token.Revision), Token = token.Text };
-            }
-            catch (LoomException exception)
-                when (exception.Code is LoomErrorCode.AuthenticationFailed or LoomErrorCode.NoPasswordUser)
-            {
-                refused.Add(request.Name, context.Peer);
-                throw;
-            }
+                AllowsLocal = http.Request.Headers.ContainsKey(Logins.AllowLocalHeader),
+            };
+            AuthToken token = await logins.LogInAsync(auth, login, context.CancellationToken).ConfigureAwait(false);
+            return new Wire.AuthenticateResponse { Header = headers.At(token.Revision), Token = token.Text };
         });
 
     /// <summary>The hash that a client may send along is not looked at, as in etcd.</summary>
@@ -237,11 +203,6 @@ internal sealed class AuthService(
                 ),
             static header => new Wire.AuthRoleRevokePermissionResponse { Header = header }
         );
-
-    private static string OriginOf(ServerCallContext context) =>
-        context.GetHttpContext().Connection.RemoteIpAddress is { } address
-            ? UnfinishedHandshakes<object>.NetworkOf(address).ToString()
-            : "";
 
     private static Wire.Permission Translate(Permission permission) =>
         new()

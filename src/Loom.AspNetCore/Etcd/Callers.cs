@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Loom.Server.Etcd.Tokens;
 using Loom.Store;
 using Microsoft.Extensions.Primitives;
 
@@ -11,7 +10,7 @@ namespace Loom.Server.Etcd;
 /// <c>authorization</c> as HTTP clients do (a leading "Bearer " is not part of it). Every service serves its call
 /// through the view of the store that this gives; the store itself would have every right.
 /// </summary>
-internal sealed class Callers(ILoomStore store, SignedTokens? signed = null)
+internal sealed class Callers(ILoomStore store, Logins? logins = null)
 {
     private const string Scheme = "Bearer ";
 
@@ -20,7 +19,7 @@ internal sealed class Callers(ILoomStore store, SignedTokens? signed = null)
     public ILoomStore For(ServerCallContext context) => For(context.GetHttpContext());
 
     public ILoomStore For(HttpContext context) =>
-        TokenOf(context.Request.Headers) is { } token ? store.As(signed?.Read(token) ?? LoomIdentity.OfToken(token))
+        TokenOf(context.Request.Headers) is { } token ? store.As(logins?.Read(token) ?? LoomIdentity.OfToken(token))
         : context.Features.Get<CertifiedUser>() is { } user ? store.As(user.Identity)
         : anonymous;
 

@@ -17,7 +17,14 @@ internal sealed class FormationGate(ILoomStore store, TimeSpan electionTimeout)
 
     /// <exception cref="RpcException">Unavailable: it has not formed. Nothing was applied.</exception>
     public ValueTask PassAsync(ServerCallContext context) =>
-        formed || !Writes(context.Method) ? ValueTask.CompletedTask : new ValueTask(WaitAsync(context));
+        formed || !Writes(context.Method) || IsLocalLogin(context)
+            ? ValueTask.CompletedTask
+            : new ValueTask(WaitAsync(context));
+
+    /// <summary>It writes nothing here, and the caller must get on to the status, which says what is missing.</summary>
+    private static bool IsLocalLogin(ServerCallContext context) =>
+        context.Method == "/etcdserverpb.Auth/Authenticate"
+        && context.GetHttpContext().Request.Headers.ContainsKey(Logins.AllowLocalHeader);
 
     private static bool Writes(string method) =>
         method != "/etcdserverpb.KV/Range"

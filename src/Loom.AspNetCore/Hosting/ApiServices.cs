@@ -35,12 +35,13 @@ internal static class ApiServices
         services.AddSingleton(_ => new HeaderSource(store()));
         services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout));
         services.AddSingleton(_ => new NodeMetrics(store(), settings.DataDirectory, calls));
-        services.AddSingleton(_ => new Callers(store(), settings.SignedTokens));
+        services.AddSingleton(provider => new Callers(store(), provider.GetRequiredService<Logins>()));
         services.AddSingleton<EtcdCalls>();
         services.AddSingleton<LeaderLoss>();
         services.AddSingleton<OpenStreams>();
         services.AddSingleton<SharedClaims>();
         services.AddSingleton<RefusedLogins>();
+        services.AddSingleton<Logins>();
 
         services.AddSingleton<KvService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WatchService>(provider, store()));
@@ -51,7 +52,7 @@ internal static class ApiServices
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
         services.AddSingleton<ExaminationService>();
-        services.AddSingleton(provider => new PortAnswers(store(), provider.GetRequiredService<NodeMetrics>()));
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PortAnswers>(provider, store(), settings));
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();

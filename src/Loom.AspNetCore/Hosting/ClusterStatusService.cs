@@ -12,10 +12,16 @@ namespace Loom.Server.Hosting;
 /// <summary>
 /// loom.v1.Cluster: what <c>loom status</c> shows and etcd's API has no field for. Local; needs no quorum.
 /// </summary>
-internal sealed class ClusterStatusService(Callers callers, NodeAddresses addresses) : Cluster.ClusterBase
+internal sealed class ClusterStatusService(Callers callers, NodeAddresses addresses, PortAnswers port)
+    : Cluster.ClusterBase
 {
-    public override async Task<ClusterStatusResponse> Status(ClusterStatusRequest request, ServerCallContext context) =>
-        Describe((await callers.RequireUserAsync(context).ConfigureAwait(false)).Status, addresses);
+    public override async Task<ClusterStatusResponse> Status(ClusterStatusRequest request, ServerCallContext context)
+    {
+        LoomStatus status = (await callers.RequireUserAsync(context).ConfigureAwait(false)).Status;
+        ClusterStatusResponse response = Describe(status, addresses);
+        response.Warnings.AddRange([.. status.Warnings, .. port.Warnings]);
+        return response;
+    }
 
     public override async Task<ChangeMembersResponse> ChangeMembers(
         ChangeMembersRequest request,

@@ -19,7 +19,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
             .ApplicationStarted.Register(() =>
             {
                 api.Start();
-                api.AnswerDoctor(Facts);
+                api.AnswerDoctor(Facts, Certificates);
                 started.SetResult();
             });
         return base.StartAsync(cancellationToken);
@@ -52,10 +52,11 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
         new()
         {
             OpenUrls = endpoint is { TakesStrangers: true, BoundUrl: { } url } && HasOpenRoute() ? [url] : [],
-            Certificates = endpoint.Certificate is { } shown
-                ? [CertificateFacts.Of("client certificate", "", shown)]
-                : [],
+            Certificates = Certificates(),
         };
+
+    private IReadOnlyList<CertificateFacts> Certificates() =>
+        endpoint.Certificate is { } shown ? [CertificateFacts.Of("client certificate", "", shown)] : [];
 
     /// <summary>
     /// Whether a route of the store is mapped that asks nothing of its callers. A fallback policy does not count: a route

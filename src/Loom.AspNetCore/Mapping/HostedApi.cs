@@ -83,7 +83,8 @@ internal sealed class HostedApi : IAsyncDisposable
     }
 
     /// <summary>The store is open.</summary>
-    public void AnswerDoctor(Func<PortFacts> facts) => services.GetRequiredService<PortAnswers>().Start(facts);
+    public void AnswerDoctor(Func<PortFacts> facts, Func<IReadOnlyList<CertificateFacts>> certificates) =>
+        services.GetRequiredService<PortAnswers>().Start(facts, certificates);
 
     public ValueTask DisposeAsync() => services.DisposeAsync();
 

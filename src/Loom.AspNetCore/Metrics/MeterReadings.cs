@@ -12,7 +12,7 @@ namespace Loom.Server.Metrics;
 /// </summary>
 internal sealed class MeterReadings : IDisposable
 {
-    private const string DirectoryTag = "loom.directory";
+    public const string DirectoryTag = "loom.directory";
 
     /// <summary>Series that an instrument may have: its tags come from us, and are few.</summary>
     private const int MaxSeries = 256;

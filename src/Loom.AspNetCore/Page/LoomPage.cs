@@ -44,7 +44,7 @@ internal sealed class LoomPage
             new PageSampler(store, frames),
             services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
         );
-        login = new PageLogin(services);
+        login = new PageLogin(services.GetRequiredService<Logins>());
         lists = new PageLists(store);
         actions = new PageActions(store, log);
     }

@@ -3,6 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Loom.Raft;
 using Loom.Server.Etcd;
+using Loom.Server.Health;
+using Loom.Shared;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Page;
@@ -38,7 +40,7 @@ internal sealed class PageFrames(ILoomStore store, NodeAddresses addresses)
         }
     }
 
-    public PageFrame Of(IReadOnlyDictionary<MemberId, MemberAnswer> pulses, JsonObject? workers)
+    public PageFrame Of(IReadOnlyDictionary<MemberId, MemberReport> pulses, JsonObject? workers)
     {
         JsonObject frame = Status(pulses);
         byte[] forUsers = Event(frame);
@@ -48,19 +50,24 @@ internal sealed class PageFrames(ILoomStore store, NodeAddresses addresses)
     }
 
     /// <summary>Only what <c>loom status</c> tells of this member.</summary>
-    public byte[] Bare() => Event(Status(new Dictionary<MemberId, MemberAnswer>()));
+    public byte[] Bare() => Event(Status(new Dictionary<MemberId, MemberReport>()));
 
     // The writer escapes line breaks, so the text is one line.
     private static byte[] Event(JsonObject frame) => Encoding.UTF8.GetBytes($"data: {frame.ToJsonString()}\n\n");
 
-    private JsonObject Status(IReadOnlyDictionary<MemberId, MemberAnswer> pulses)
+    private JsonObject Status(IReadOnlyDictionary<MemberId, MemberReport> pulses)
     {
         LoomStatus status = store.Status;
         RaftNodeStatus raft = status.Raft;
+        ClusterObservation seen = Observe(status, pulses);
+        ClusterSummary summary = ClusterSummary.Of(seen);
         return new JsonObject
         {
+            ["condition"] = summary.Condition.ToString(),
+            ["headline"] = raft.Failure is null ? summary.Headline : $"{seen.Viewer} has failed.",
+            ["canLoseVoters"] = summary.CanLoseVoters,
             ["self"] = raft.MemberId.ToString(),
-            ["leader"] = raft.Leader.IsNone || raft.NoQuorum ? null : raft.Leader.ToString(),
+            ["leader"] = seen.HasLeader ? raft.Leader.ToString() : null,
             ["term"] = raft.Term,
             ["noQuorum"] = raft.NoQuorum,
             ["placement"] = status.Placement,
@@ -79,21 +86,59 @@ internal sealed class PageFrames(ILoomStore store, NodeAddresses addresses)
             ),
             ["members"] = PageCall.List(
                 status.Configuration.Members.Select(member =>
-                    Describe(member, raft, pulses.GetValueOrDefault(member.Id))
+                    Describe(member, raft, seen.Conditions[member.Id], pulses.GetValueOrDefault(member.Id))
                 )
             ),
         };
     }
 
-    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberAnswer? pulse)
+    private static ClusterObservation Observe(LoomStatus status, IReadOnlyDictionary<MemberId, MemberReport> reports)
+    {
+        RaftNodeStatus raft = status.Raft;
+        return new ClusterObservation
+        {
+            Viewer = status.Configuration.Find(raft.MemberId)?.Name ?? "This member",
+            Configuration = status.Configuration,
+            Conditions = status.Configuration.Members.ToDictionary(
+                member => member.Id,
+                member => ConditionOf(member.Id, raft, reports)
+            ),
+            IsFormed = raft.ClusterId != 0,
+            HasLeader = raft is { Leader.IsNone: false, NoQuorum: false, Failure: null },
+            MissingVoters = raft.MissingVoters,
+            Cuts = raft.CutLinks,
+            Alarms = [.. status.Alarms.Select(alarm => alarm.Kind.ToString().ToUpperInvariant())],
+            Warned = [.. reports.Where(report => report.Value.Warnings.Length > 0).Select(report => report.Key)],
+            Placement = status.Placement,
+        };
+    }
+
+    private static MemberCondition ConditionOf(
+        MemberId member,
+        RaftNodeStatus raft,
+        IReadOnlyDictionary<MemberId, MemberReport> reports
+    )
+    {
+        MemberReport? report = reports.GetValueOrDefault(member);
+        if (report?.Stats is null && member != raft.MemberId && !DoctorQuestions.Hears(raft, member))
+        {
+            return reports.Values.Any(other => other.Hears(member)) ? MemberCondition.CutOff : MemberCondition.Unheard;
+        }
+
+        return report?.Stats?["trouble"] is not null ? MemberCondition.Trouble
+            : report?.Problem is not null ? MemberCondition.Silent
+            : report?.IsBehind == true || raft.MissingVoters.Contains(member) ? MemberCondition.Behind
+            : MemberCondition.Up;
+    }
+
+    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberCondition condition, MemberReport? report)
     {
         JsonObject described = Describe(member);
         described["clientUrls"] = PageCall.List(addresses.Of(member, raft).Select(url => (JsonNode)url));
-        described["connected"] =
-            member.Id == raft.MemberId || raft.Peers.Any(peer => peer.Id == member.Id && peer.Connected);
-        described["missing"] = raft.MissingVoters.Contains(member.Id);
-        described["problem"] = pulse?.Problem;
-        described["pulse"] = Parse(pulse);
+        described["condition"] = condition.ToString();
+        described["problem"] = report?.Problem;
+        described["warnings"] = PageCall.List((report?.Warnings ?? []).Select(text => (JsonNode)text));
+        described["pulse"] = report?.Stats?.DeepClone();
         return described;
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Loom.Raft;
+using Loom.Server.Hosting;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Page;
@@ -22,12 +23,15 @@ internal sealed class PageSampler(ILoomStore store, PageFrames frames)
     private readonly Lock gate = new();
 
     // Only the round uses these, and one round runs at a time.
-    private readonly Dictionary<MemberId, Task<MemberAnswer>> asked = [];
-    private readonly Dictionary<MemberId, MemberAnswer> pulses = [];
+    private readonly Dictionary<MemberId, Task<MemberReport>> asked = [];
+    private readonly Dictionary<MemberId, MemberReport> pulses = [];
 
     private Task<PageFrame>? round;
     private PageFrame? newest;
     private long began;
+
+    // What was committed when the round before began. A member that is current has applied it by now.
+    private long dueIndex;
 
     /// <summary>A frame that is newer than <paramref name="seen"/>. A page that is slow skips frames.</summary>
     public Task<PageFrame> NextAsync(PageFrame? seen)
@@ -85,13 +89,25 @@ internal sealed class PageSampler(ILoomStore store, PageFrames frames)
 
         foreach (Member member in members.Where(member => !asked.ContainsKey(member.Id)))
         {
-            asked[member.Id] = store.Cluster.Questions.AskAsync(member.Id, Topic, default, Patience);
+            asked[member.Id] = AskAsync(member.Id, dueIndex);
         }
+
+        dueIndex = store.Status.Raft.CommitIndex;
+    }
+
+    private async Task<MemberReport> AskAsync(MemberId member, long due)
+    {
+        MemberAnswer[] responses = await Task.WhenAll(
+                store.Cluster.Questions.AskAsync(member, Topic, default, Patience),
+                store.Cluster.Questions.AskAsync(member, PortAnswers.WarningsTopic, default, Patience)
+            )
+            .ConfigureAwait(false);
+        return new MemberReport(responses[0], responses[1], due);
     }
 
     private void Collect()
     {
-        foreach ((MemberId id, Task<MemberAnswer> answer) in asked.Where(pair => pair.Value.IsCompleted).ToArray())
+        foreach ((MemberId id, Task<MemberReport> answer) in asked.Where(pair => pair.Value.IsCompleted).ToArray())
         {
             asked.Remove(id);
 

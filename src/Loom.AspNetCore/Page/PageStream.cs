@@ -6,12 +6,10 @@ namespace Loom.AspNetCore.Page;
 /// <summary>The one stream of a page: server-sent events, a frame each second. The user is judged before each frame.</summary>
 internal sealed class PageStream(PageFrames frames, PageSampler sampler, CancellationToken stopping)
 {
-    private const int MostStreams = 100;
-
     // A browser that takes no frame in this time loses its stream.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    private int open;
+    private readonly StreamBudget budget = new();
 
     /// <summary>Ends when the user's token does. The page then connects again, and is told why.</summary>
     /// <param name="context">The request.</param>
@@ -22,17 +20,12 @@ internal sealed class PageStream(PageFrames frames, PageSampler sampler, Cancell
             context.RequestAborted,
             stopping
         );
-        await caller().Auth.RequireUserAsync(ending.Token).ConfigureAwait(false);
+        string? user = await caller().Auth.RequireUserAsync(ending.Token).ConfigureAwait(false);
+        string? limited =
+            user is null || await PageCall.IsRootAsync(caller(), ending.Token).ConfigureAwait(false) ? null : user;
+        budget.Take(limited);
         try
         {
-            if (Interlocked.Increment(ref open) > MostStreams)
-            {
-                throw new PageRefusal(
-                    StatusCodes.Status429TooManyRequests,
-                    $"This member serves {MostStreams} open pages already. Close one, or open the page of another member."
-                );
-            }
-
             context.Response.ContentType = "text/event-stream";
             context.Response.Headers["X-Accel-Buffering"] = "no";
             context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
@@ -47,7 +40,7 @@ internal sealed class PageStream(PageFrames frames, PageSampler sampler, Cancell
         }
         finally
         {
-            Interlocked.Decrement(ref open);
+            budget.Return(limited);
         }
     }
 

@@ -223,7 +223,7 @@ internal sealed class MemberStart : IDisposable
     private string RecoveryAdvice() =>
         peers.Formation.HeardOfLeader || peers.Formation.IsRefused
             ? ""
-            : $" If a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
+            : $" The members that it does not hear may be working: look on their machines. Only if a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
 
     /// <summary>A member that has answered may have named voters that the list lacks.</summary>
     private void DialTheVoters()

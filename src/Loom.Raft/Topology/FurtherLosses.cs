@@ -25,7 +25,7 @@ public static class FurtherLosses
         string whole = PlacementSentence.Of(configuration);
         if (noQuorum)
         {
-            return $"No quorum: writes and linearizable reads wait for a majority of the voters. Start those that do not answer, or repair their connections. If they are lost for good, stop the others and run: loom recover DIR. With all members well: {whole}";
+            return $"No quorum on this member: its writes and linearizable reads wait for a majority of the voters. The others may be working, so ask them. Start those that have stopped, or repair their connections. With all members well: {whole}";
         }
 
         MemberId[] voters = [.. configuration.Voters.Union(configuration.OutgoingVoters)];

@@ -88,7 +88,11 @@ internal sealed class BulkConnection : IDisposable
         return ((FrameKind)body.Span[4], Assemble((int)total, body[Frame.ChunkHeaderSize..]));
     }
 
-    public void Dispose() => PeerDial.HangUp(wire.Socket);
+    public void Dispose()
+    {
+        wire.ForgetTrust();
+        PeerDial.HangUp(wire.Socket);
+    }
 
     /// <summary>The memory grows with what arrives, so a peer that lies about the length gets none for it.</summary>
     private ReadOnlyMemory<byte> Assemble(int total, ReadOnlyMemory<byte> bytes)

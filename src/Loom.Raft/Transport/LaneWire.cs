@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Loom.Shared;
 
 namespace Loom.Raft.Transport;
 
@@ -13,6 +14,7 @@ internal sealed class LaneWire : IDisposable
 {
     private readonly SslStream? tls;
     private readonly SocketStream? inner;
+    private IDisposable? trust;
 
     private LaneWire(Socket socket, SslStream? tls, SocketStream? inner)
     {
@@ -33,6 +35,13 @@ internal sealed class LaneWire : IDisposable
 
     public static LaneWire Secured(Socket socket, SslStream tls, SocketStream inner, X509Certificate2? certificate) =>
         new(socket, tls, inner) { Certificate = certificate };
+
+    /// <summary>The socket is hung up when the other side's CA is taken out of the files.</summary>
+    public LaneWire WhileTrusted(TlsFiles files, TlsCheck check)
+    {
+        trust = files.Connections.Add(check, HangUp);
+        return this;
+    }
 
     /// <summary>The hellos are exchanged: from now on the socket's own limits count.</summary>
     /// <param name="sendLimit">ns that one write may take.</param>
@@ -91,7 +100,26 @@ internal sealed class LaneWire : IDisposable
         }
     }
 
-    public void Dispose() => tls?.Dispose();
+    /// <summary>For an owner that ends the socket without disposing of the wire. Any thread.</summary>
+    public void ForgetTrust() => trust?.Dispose();
+
+    public void Dispose()
+    {
+        ForgetTrust();
+        tls?.Dispose();
+    }
+
+    private void HangUp()
+    {
+        try
+        {
+            Socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // It has ended already.
+        }
+    }
 
     /// <summary>
     /// The socket's own trouble under SslStream's coat, or the last of its words: it says "see inner exception".

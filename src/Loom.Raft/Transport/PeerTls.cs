@@ -54,7 +54,8 @@ internal static class PeerTls
             throw new WireException("not a TLS handshake");
         }
         TlsCheck check = new();
-        return Shake(socket, deadline, now, check, tls => tls.AuthenticateAsServer(files.ForServer(check)));
+        return Shake(socket, deadline, now, check, tls => tls.AuthenticateAsServer(files.ForServer(check)))
+            .WhileTrusted(files, check);
     }
 
     /// <summary>Dialling side. Cleartext where the address says http.</summary>
@@ -75,8 +76,9 @@ internal static class PeerTls
         }
         TlsCheck check = new();
         return Shake(socket, deadline, now, check, tls =>
-            tls.AuthenticateAsClient(files.ForClient(address.Host, check))
-        );
+                tls.AuthenticateAsClient(files.ForClient(address.Host, check))
+            )
+            .WhileTrusted(files, check);
     }
 
     /// <summary>

@@ -14,6 +14,9 @@ internal sealed record CommandContext
 
     public required IDictionary Environment { get; init; }
 
+    /// <summary>Standard output for bytes that are no text. A command uses this or <see cref="Output"/>, not both.</summary>
+    public Func<Stream> OpenBinaryOutput { get; init; } = Console.OpenStandardOutput;
+
     /// <summary>Standard output is a terminal: tables, colours.</summary>
     public bool IsTerminal { get; init; }
 

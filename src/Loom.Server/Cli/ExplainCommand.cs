@@ -36,7 +36,12 @@ internal static class ExplainCommand
             "The write may have been applied, or may still be.",
             "Read the key before you write again."
         ),
-        Exit(ExitCode.Warning, "warning", "loom doctor has found something that needs care.", "Follow its fixes."),
+        Exit(
+            ExitCode.Warning,
+            "warning",
+            "loom doctor or loom status has found something that needs care.",
+            "Follow the fixes of loom doctor."
+        ),
         Exit(
             ExitCode.Unhealthy,
             "unhealthy",

@@ -54,15 +54,11 @@ internal static class LeadershipCommand
                     $"the leader {embedded.Name} has no client port, so nothing was changed",
                     "call TransferLeadershipAsync in its application"
                 ),
-
-                // The password that was given for TLS must not go to a port without it.
-                { } leader
-                    when session.Client.IsSecure(session.Client.Answered!)
-                        && !leader.ClientUrls.All(url => session.Client.IsSecure(url)) => throw new CommandException(
+                { } leader when !leader.ClientUrls.Any(session.Client.MayFollow) => throw new CommandException(
                     ExitCode.Failure,
                     $"the leader {leader.Name} has a client URL without TLS, so nothing was changed",
                     "name the leader with --endpoints"
                 ),
-                { } leader => [.. leader.ClientUrls],
+                { } leader => [.. leader.ClientUrls.Where(session.Client.MayFollow)],
             };
 }

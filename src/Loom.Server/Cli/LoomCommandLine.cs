@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Completion;
 using Loom.Server.Cli.Contexts;
 using Loom.Server.Cli.Following;
@@ -46,6 +47,12 @@ internal static class LoomCommandLine
         }
 
         ParseResult parsed = root.Parse(arguments);
+        if (OldSpellings.Translate(root, arguments, parsed) is var (translated, warning))
+        {
+            await context.Error.WriteLineAsync(warning).ConfigureAwait(false);
+            parsed = root.Parse(translated);
+        }
+
         if (parsed.Action is ParseErrorAction || OptionAsArgument(parsed) is not null)
         {
             WriteUsageError(context.Error, parsed);
@@ -107,8 +114,7 @@ internal static class LoomCommandLine
                     AutopilotCommand.Create(common),
                     EventsCommand.Create(common),
                     AuditCommand.Create(common, context),
-                    BackupCommand.Create(common),
-                    BackupsCommands.Create(common),
+                    BackupCommands.Create(common),
                     RestoreCommand.Create(common),
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),

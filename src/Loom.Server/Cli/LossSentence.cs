@@ -17,17 +17,9 @@ internal static class LossSentence
         params IReadOnlyCollection<CutLink> cuts
     ) => FurtherLosses.Sentence(Configuration(members, goal), Ids(missing), noQuorum: false, cuts);
 
-    /// <summary>By the cluster's own quorum arithmetic.</summary>
-    public static int Further(
-        IReadOnlyCollection<ClusterMember> members,
-        IReadOnlyCollection<ClusterMember> missing,
-        string goal,
-        params IReadOnlyCollection<CutLink> cuts
-    ) => FurtherLosses.OfVoters(Configuration(members, goal), Ids(missing), cuts);
-
     public static bool IsVoter(ClusterMember member) => member.Role == "voter";
 
-    private static Loom.Raft.Configuration Configuration(IEnumerable<ClusterMember> members, string goal) =>
+    public static Loom.Raft.Configuration Configuration(IEnumerable<ClusterMember> members, string goal) =>
         new(
             goal == "two-datacenters" ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
             [

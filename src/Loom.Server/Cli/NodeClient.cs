@@ -37,7 +37,7 @@ internal sealed class NodeClient : IDisposable
         this.cancellationToken = cancellationToken;
         foreach (string endpoint in endpoints)
         {
-            channels.Add((endpoint, Open(endpoint, tls)));
+            channels.Add((endpoint, Open(endpoint, tls, timeout)));
         }
     }
 
@@ -82,8 +82,13 @@ internal sealed class NodeClient : IDisposable
     /// <summary>A client of the same user for one endpoint, with its own time for a call. The caller disposes of it.</summary>
     public NodeClient Only(string endpoint, TimeSpan limit) => new([endpoint], Tls, login, limit, cancellationToken);
 
-    /// <summary>The invoker with the token of the calls so far, for a member that is asked by itself.</summary>
-    public CallInvoker Sign(CallInvoker invoker) => login?.Sign(invoker) ?? invoker;
+    /// <summary>
+    /// Whether this client may call an address that a member has named. A password or a token that was given for TLS
+    /// never goes to a port without it.
+    /// </summary>
+    public bool MayFollow(string url) =>
+        Uri.TryCreate(Address(url, Tls), UriKind.Absolute, out Uri? address)
+        && (address.Scheme == "https" || (address.Scheme == "http" && (login is null || !IsSecure(Answered!))));
 
     /// <summary>The token has expired: the next call gets a new one.</summary>
     public void ForgetToken() => login?.Forget();
@@ -167,8 +172,9 @@ internal sealed class NodeClient : IDisposable
 
     /// <param name="endpoint">Where it connects.</param>
     /// <param name="tls">With which certificates.</param>
+    /// <param name="timeout">Of a call. Connecting ends a little earlier, so that the caller learns that nothing was sent.</param>
     /// <param name="pings">For calls without a deadline: a member that stays silent for about 20 s ends them.</param>
-    public static GrpcChannel Open(string endpoint, ClientTls tls, bool pings = false)
+    public static GrpcChannel Open(string endpoint, ClientTls tls, TimeSpan timeout, bool pings = false)
     {
         Uri address = new(Address(endpoint, tls));
         return GrpcChannel.ForAddress(
@@ -182,7 +188,10 @@ internal sealed class NodeClient : IDisposable
                 HttpHandler = new SocketsHttpHandler
                 {
                     UseProxy = false,
-                    ConnectTimeout = TimeSpan.FromSeconds(2),
+                    AllowAutoRedirect = false,
+                    ConnectTimeout = TimeSpan.FromMilliseconds(
+                        Math.Clamp(timeout.TotalMilliseconds * 0.9, 1, int.MaxValue)
+                    ),
                     KeepAlivePingDelay = pings ? TimeSpan.FromSeconds(10) : System.Threading.Timeout.InfiniteTimeSpan,
                     KeepAlivePingTimeout = TimeSpan.FromSeconds(10),
                     KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
@@ -214,10 +223,13 @@ internal sealed class NodeClient : IDisposable
     public bool IsSecure(string endpoint) =>
         Address(endpoint, Tls).StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
-    private static string Address(string endpoint, ClientTls tls) =>
+    /// <summary>The URL of an endpoint. One without a scheme is https if any option of TLS is given.</summary>
+    public static string Address(string endpoint, bool hasTlsOptions) =>
         endpoint.Contains("://", StringComparison.Ordinal)
             ? endpoint
-            : (tls.IsAsked ? "https://" : "http://") + endpoint;
+            : (hasTlsOptions ? "https://" : "http://") + endpoint;
+
+    private static string Address(string endpoint, ClientTls tls) => Address(endpoint, tls.IsAsked);
 
     private async Task<T> CallAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call, bool write)
     {
@@ -232,12 +244,7 @@ internal sealed class NodeClient : IDisposable
                     await KnockAsync(channel, endpoint).ConfigureAwait(false);
                 }
 
-                CallInvoker invoker = await InvokerAsync(channel, endpoint).ConfigureAwait(false);
-                T response = await call(
-                        invoker,
-                        new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken)
-                    )
-                    .ConfigureAwait(false);
+                T response = await SendAsync(call, channel, endpoint, write).ConfigureAwait(false);
                 Answered = endpoint;
                 return response;
             }
@@ -276,6 +283,28 @@ internal sealed class NodeClient : IDisposable
                 $"none of {string.Join(", ", Endpoints)} can be reached",
                 unreachable!.Fix
             );
+    }
+
+    private async Task<T> SendAsync<T>(
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,
+        GrpcChannel channel,
+        string endpoint,
+        bool write
+    )
+    {
+        while (true)
+        {
+            CallInvoker invoker = await InvokerAsync(channel, endpoint).ConfigureAwait(false);
+            try
+            {
+                CallOptions options = new(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
+                return await call(invoker, options).ConfigureAwait(false);
+            }
+            catch (RpcException exception) when (!write && login?.NeedsOwnToken(endpoint, exception) == true)
+            {
+                // Once more, after a login at this endpoint.
+            }
+        }
     }
 
     /// <summary>The endpoint that answered last, then the others. A silent one may only be busy: it comes at the end.</summary>
@@ -320,7 +349,7 @@ internal sealed class NodeClient : IDisposable
         catch (RpcException exception)
         {
             // The call itself meets any other failure, and explains it.
-            return exception.StatusCode == StatusCode.DeadlineExceeded;
+            return exception.StatusCode == StatusCode.DeadlineExceeded || RpcFailure.IsConnectTimeout(exception);
         }
     }
 
@@ -331,12 +360,7 @@ internal sealed class NodeClient : IDisposable
     public async ValueTask<CallInvoker> InvokerAsync(GrpcChannel channel, string endpoint, CallOptions options)
     {
         CallInvoker invoker = channel.CreateCallInvoker();
-        if (login is not null)
-        {
-            await login.EnterAsync(invoker, options, endpoint).ConfigureAwait(false);
-        }
-
-        return Sign(invoker);
+        return login is null ? invoker : await login.SignAsync(invoker, options, endpoint).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Loom.Raft;
+using Loom.Server.Cli.Backups;
 using Loom.Server.Errors;
 using Loom.Store;
 
@@ -14,7 +15,8 @@ internal static class RestoreCommand
     {
         Argument<string> file = new("file")
         {
-            Description = "the backup: of loom backup, or of etcdctl snapshot save on a node of Loom",
+            Description =
+                "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; - for standard input",
         };
         MemberOptions member = new();
         Option<long> bump = new("--bump-revision")
@@ -43,7 +45,7 @@ internal static class RestoreCommand
         common.SetAction(command, async (parsed, session) =>
         {
             LoomOptions options = member.Read(parsed);
-            options.BackupKeyFile = key.Path(parsed) ?? "";
+            options.BackupKeyFile = key.Path(parsed, session) ?? "";
             if (parsed.GetValue(compacted) && parsed.GetValue(bump) == 0)
             {
                 throw new CommandException(
@@ -54,11 +56,12 @@ internal static class RestoreCommand
             }
 
             string path = parsed.GetValue(file)!;
+            using BackupInput input = await BackupInput.OpenAsync(path, session).ConfigureAwait(false);
             bool dry = parsed.GetValue(dryRun);
             LoomRestoreReport report = await LocalFiles
                 .RunAsync(() =>
                     LoomBackup.Restore(
-                        path,
+                        input.Path,
                         options,
                         parsed.GetValue(bump),
                         dry,
@@ -68,7 +71,7 @@ internal static class RestoreCommand
                 )
                 .ConfigureAwait(false);
             session.Progress.Clear();
-            Write(session.Data, report, dry);
+            Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
         });

@@ -31,12 +31,23 @@ internal static class RpcFailure
                         or SocketError.NoData
                         or SocketError.HostUnreachable
                         or SocketError.NetworkUnreachable,
-
-                // The connect time-out of SocketsHttpHandler has no code of its own.
-                TimeoutException timeout => timeout.Message.Contains("ConnectTimeout", StringComparison.Ordinal),
                 _ => false,
             };
             if (connecting)
+            {
+                return true;
+            }
+        }
+
+        return IsConnectTimeout(exception);
+    }
+
+    /// <summary>The connect time-out of SocketsHttpHandler has no code of its own.</summary>
+    public static bool IsConnectTimeout(RpcException exception)
+    {
+        for (Exception? inner = exception.Status.DebugException; inner is not null; inner = inner.InnerException)
+        {
+            if (inner is TimeoutException && inner.Message.Contains("ConnectTimeout", StringComparison.Ordinal))
             {
                 return true;
             }
@@ -80,6 +91,15 @@ internal static class RpcFailure
         if (TlsFailure.Translate(exception, write, endpoint) is { } refused)
         {
             return refused;
+        }
+
+        if (IsConnectTimeout(exception))
+        {
+            return new CommandException(
+                ExitCode.Unreachable,
+                $"{endpoint} accepted no connection in time (--timeout), so nothing was sent",
+                "the node may be busy, or the network may drop packets; raise --timeout, or name another with --endpoints"
+            );
         }
 
         if (NeverConnected(exception))

@@ -1,66 +1,31 @@
 using System.CommandLine;
 using System.Globalization;
-using Grpc.Core;
-using Grpc.Net.Client;
-using Loom.Raft;
 using Loom.Server.Errors;
+using Loom.Server.Health;
 using Loom.Server.Hosting.Protos;
 
 namespace Loom.Server.Cli;
 
-/// <summary>
-/// <c>loom status</c>: the map of the cluster by datacenter. One member tells who the members are; then each is asked
-/// for its own view.
-/// </summary>
+/// <summary><c>loom status</c>: the map of the cluster by datacenter, and what is wrong with it.</summary>
 internal static class StatusCommand
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
-
-    /// <summary>A member and its own answer; null: it did not answer.</summary>
-    private sealed record Row(ClusterMember Member, ClusterStatusResponse? Own)
-    {
-        /// <summary>
-        /// It has no client port to answer at (it is embedded in a process), but another member is connected with it.
-        /// </summary>
-        public bool IsHeardByPeers { get; init; }
-    }
 
     public static Command Create(CommandLineOptions common)
     {
         Command command = new(
             "status",
-            "Show the members by datacenter, and what may be lost; exit code 5 without a quorum, 9 when a member failed"
+            "Show the members by datacenter, and what may be lost; exit code 8 when a member is not well, 5 without a quorum, 9 when one failed"
         );
         common.SetAction(command, async (_, session) =>
         {
-            ClusterStatusResponse first = await FirstAsync(session).ConfigureAwait(false);
-            Row[] rows = await AskAllAsync(first, [], session).ConfigureAwait(false);
-            ClusterStatusResponse newest = Newest(rows, first);
-            if (newest != first)
-            {
-                // The first one may be cut off: then it does not know who votes now, and who is missing.
-                rows = await AskAllAsync(newest, rows, session).ConfigureAwait(false);
-            }
-
-            rows =
-            [
-                .. rows.Select(r =>
-                        r with
-                        {
-                            IsHeardByPeers =
-                                r.Own is null
-                                && r.Member.ClientUrls.Count == 0
-                                && rows.Any(o => IsConnected(o, r.Member)),
-                        }
-                    )
-                    .OrderBy(r => r.Member.Datacenter, StringComparer.Ordinal)
-                    .ThenBy(r => r.Member.Role == "voter" ? 0 : 1)
-                    .ThenBy(r => r.Member.Name, StringComparer.Ordinal),
-            ];
-            Write(session, newest, rows);
-            return rows.Any(r => r.Own is { Failure.Length: > 0 }) ? ExitCode.Unhealthy
-                : HasQuorum(rows) ? ExitCode.Ok
-                : ExitCode.NoQuorum;
+            StatusSurvey survey = await StatusSurvey.TakeAsync(session).ConfigureAwait(false);
+            ClusterSummary summary = survey.Summarize();
+            Write(session, survey, summary);
+            return survey.Responses.Any(own => own.Failure.Length > 0) ? ExitCode.Unhealthy
+                : summary.Condition == ClusterCondition.NoQuorum ? ExitCode.NoQuorum
+                : summary.Condition == ClusterCondition.Degraded ? ExitCode.Warning
+                : ExitCode.Ok;
         });
         return command;
     }
@@ -88,122 +53,69 @@ internal static class StatusCommand
         }
     }
 
-    /// <summary>A row for each member that one of them tells of. Where one was asked already, it is not asked again.</summary>
-    private static Task<Row[]> AskAllAsync(ClusterStatusResponse told, Row[] asked, CommandSession session) =>
-        Task.WhenAll(
-            told.Members.Select(async member =>
-                asked.FirstOrDefault(row => row.Member.Id == member.Id) is { } known
-                && (known.Own is not null || known.Member.ClientUrls.Equals(member.ClientUrls))
-                    ? known with
-                    {
-                        Member = member,
-                    }
-                    : new Row(member, await OwnAsync(member, told, session).ConfigureAwait(false))
-            )
-        );
-
     /// <summary>The member's own answer; null: there is none.</summary>
     internal static async Task<ClusterStatusResponse?> OwnAsync(
         ClusterMember member,
         ClusterStatusResponse first,
         CommandSession session
+    ) =>
+        member.Id == first.MemberId
+            ? first
+            : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session).ConfigureAwait(false);
+
+    /// <summary>Tries the addresses of one member in turn. Null: that member answers at none.</summary>
+    internal static async Task<ClusterStatusResponse?> AskAsync(
+        ulong member,
+        ulong cluster,
+        IEnumerable<string> urls,
+        CommandSession session
     )
     {
-        if (member.Id == first.MemberId)
-        {
-            return first;
-        }
-
-        foreach (string url in member.ClientUrls)
+        foreach (string url in urls.Where(session.Client.MayFollow))
         {
             try
             {
-                using GrpcChannel channel = NodeClient.Open(url, session.Client.Tls);
-                CallOptions call = new(
-                    deadline: DateTime.UtcNow + MemberTimeout,
-                    cancellationToken: session.CancellationToken
-                );
-                ClusterStatusResponse own = await new Cluster.ClusterClient(
-                    session.Client.Sign(channel.CreateCallInvoker())
-                )
-                    .StatusAsync(new ClusterStatusRequest(), call)
+                using NodeClient client = session.Client.Only(url, MemberTimeout);
+                ClusterStatusResponse own = await client
+                    .ReadAsync((invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new(), call))
                     .ConfigureAwait(false);
 
                 // Behind a wrong or shared address another member may answer: its figures are not this one's.
-                if (own.MemberId == member.Id && own.ClusterId == first.ClusterId)
+                if (own.MemberId == member && own.ClusterId == cluster)
                 {
                     return own;
                 }
             }
-            catch (Exception exception) when (exception is RpcException or UriFormatException)
+            catch (CommandException)
             {
                 // The next address, or none.
             }
         }
 
-        session.CancellationToken.ThrowIfCancellationRequested();
         return null;
     }
 
-    private static bool IsConnected(Row row, ClusterMember member) =>
-        row.Own?.Members.Any(m => m.Id == member.Id && m.Connected) ?? false;
-
-    /// <summary>
-    /// The voters that cannot be counted on: by the newest leader's word, or because neither this command nor any
-    /// member reaches them. Whether a client port answers says nothing of that.
-    /// </summary>
-    private static ClusterMember[] Missing(Row[] rows) =>
-        [
-            .. rows.Where(r =>
-                    LossSentence.IsVoter(r.Member)
-                    && (r.Member.Missing || (r.Own is null && !rows.Any(o => IsConnected(o, r.Member))))
-                )
-                .Select(r => r.Member),
-        ];
-
-    /// <summary>By the word of those that answer.</summary>
-    private static CutLink[] Cuts(Row[] rows) =>
-        [
-            .. rows.Where(r => r.Own is not null)
-                .SelectMany(r =>
-                    r.Own!.Members.Where(m => !m.Connected)
-                        .Select(m => new CutLink(new MemberId(r.Member.Id), new MemberId(m.Id)))
-                ),
-        ];
-
-    /// <summary>The newest term's leader: members that were cut off may still name an older one.</summary>
-    private static ClusterStatusResponse Newest(Row[] rows, ClusterStatusResponse first) =>
-        rows.Where(r => r.Own is { LeaderId: not 0 })
-            .Select(r => r.Own!)
-            .OrderByDescending(o => o.Term)
-            .ThenBy(o => o.LeaderId == o.MemberId ? 0 : 1)
-            .ThenByDescending(o => o.LastIndex)
-            .FirstOrDefault()
-        ?? first;
-
-    private static ClusterStatusResponse[] Answers(Row[] rows) =>
-        [.. rows.Select(r => r.Own).OfType<ClusterStatusResponse>()];
-
-    private static bool HasQuorum(Row[] rows) => rows.Any(r => r.Own is { NoQuorum: false, LeaderId: not 0 });
-
-    private static void Write(CommandSession session, ClusterStatusResponse newest, Row[] rows)
+    private static void Write(CommandSession session, StatusSurvey survey, ClusterSummary summary)
     {
+        (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
         ulong leader = newest.LeaderId;
         long committed = rows.Max(r => r.Own?.CommitIndex ?? 0);
-        ClusterStatusResponse? leaderView = rows.FirstOrDefault(r => r.Member.Id == leader)?.Own;
         if (session.Data.IsJson)
         {
-            WriteJson(session.Data, newest, rows, leader, committed, leaderView);
+            WriteJson(session, survey, summary, committed);
             return;
         }
 
+        // Scripts read the rows of the plain form from its first line.
+        string[] headline = summary.Condition == ClusterCondition.Ok ? [] : [summary.Headline];
         if (session.Data.Mode == OutputMode.Table)
         {
-            string name = rows.FirstOrDefault(r => r.Member.Id == leader)?.Member.Name ?? "none";
+            Array.ForEach(headline, session.Data.Line);
+            string name = rows.FirstOrDefault(r => r.Member.Id == leader)?.Member.Name ?? "unknown";
             session.Data.Line(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"cluster {newest.ClusterId:x}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
+                    $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
                 )
             );
         }
@@ -216,17 +128,27 @@ internal static class StatusCommand
                         [
                             r.Member.Datacenter,
                             r.Member.Name,
-                            Role(r, leader),
+                            Role(r, survey, session),
                             Number(r.Own?.Term),
                             Number(r.Own?.AppliedIndex),
                             Number(r.Own is null ? null : Lag(r, committed)),
-                            Rtt(r, leaderView),
+                            Rtt(r, survey.Leader),
                             string.Join(' ', r.Member.ClientUrls),
                         ]
                 ),
             ]
         );
-        foreach (Row row in rows.Where(r => r.Own is { Failure.Length: > 0 }))
+        if (session.Data.Mode != OutputMode.Table)
+        {
+            Array.ForEach(headline, session.Data.Line);
+        }
+
+        foreach (string line in survey.Responses.SelectMany(own => own.Warnings.Select(text => $"{own.Name}: {text}")))
+        {
+            session.Data.Line(line);
+        }
+
+        foreach (StatusRow row in rows.Where(r => r.Own is { Failure.Length: > 0 }))
         {
             session.Data.Line($"{row.Member.Name} failed: {row.Own!.Failure}");
         }
@@ -236,29 +158,27 @@ internal static class StatusCommand
             session.Data.Line(line);
         }
 
-        foreach (string line in SpaceLines.Of(newest, Answers(rows), withSizes: session.Data.Mode == OutputMode.Table))
+        foreach (
+            string line in SpaceLines.Of(newest, survey.Responses, withSizes: session.Data.Mode == OutputMode.Table)
+        )
         {
             session.Data.Line(line);
         }
 
-        if (UpgradeLine.Of(newest, Answers(rows)) is { } upgrade)
+        if (UpgradeLine.Of(newest, survey.Responses) is { } upgrade)
         {
             session.Data.Line(upgrade);
         }
 
         session.Data.Line(
-            HasQuorum(rows)
-                ? Missing(rows) is var missing && newest.LeaderId == newest.MemberId && missing.All(m => m.Missing)
-                    ? newest.Placement
-                    : LossSentence.Of(newest.Members, missing, newest.PlacementGoal, Cuts(rows))
-                : Answers(rows).All(answer => answer.ClusterId == 0)
-                    ? "The cluster has not formed yet. It forms once every voter of the list is started, and the others reach it."
-                    : "No quorum: writes and linearizable reads wait for a majority of the voters. Start those that do not answer, or repair their connections. If they are lost for good, stop the others and run: loom recover DIR."
+            survey.HasQuorum ? survey.Placement
+            : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
+            : "No member that answered has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
         );
     }
 
     /// <summary>A member that is away is away for all others: one line then, not one for each of them.</summary>
-    private static IEnumerable<string> Unconnected(Row[] rows) =>
+    private static IEnumerable<string> Unconnected(StatusRow[] rows) =>
         rows.SelectMany(row =>
                 row.Own?.Members.Where(m => m.Trouble.Length > 0).Select(m => (By: row.Member.Name, To: m)) ?? []
             )
@@ -274,29 +194,27 @@ internal static class StatusCommand
             });
 
     private static void WriteJson(
-        DataWriter data,
-        ClusterStatusResponse newest,
-        Row[] rows,
-        ulong leader,
-        long committed,
-        ClusterStatusResponse? leaderView
+        CommandSession session,
+        StatusSurvey survey,
+        ClusterSummary summary,
+        long committed
     ) =>
-        data.Json(json =>
+        session.Data.Json(json =>
         {
+            (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
             json.WriteString("cluster_id", newest.ClusterId.ToString("x", CultureInfo.InvariantCulture));
-            json.WriteString("leader", rows.FirstOrDefault(r => r.Member.Id == leader)?.Member.Name);
-            json.WriteBoolean("quorum", HasQuorum(rows));
+            json.WriteString("leader", rows.FirstOrDefault(r => r.Member.Id == newest.LeaderId)?.Member.Name);
+            json.WriteString("seen_by", newest.Name);
+            json.WriteBoolean("quorum", survey.HasQuorum);
+            json.WriteBoolean("healthy", summary.Condition == ClusterCondition.Ok);
+            json.WriteString("headline", summary.Headline);
             json.WriteString("placement", newest.Placement);
             json.WriteString("placement_goal", newest.PlacementGoal);
-            json.WriteNumber(
-                "further_voters_that_may_be_lost",
-                HasQuorum(rows)
-                    ? LossSentence.Further(newest.Members, Missing(rows), newest.PlacementGoal, Cuts(rows))
-                    : 0
-            );
+            json.WriteNumber("further_voters_that_may_be_lost", summary.CanLoseVoters);
+            json.WriteBoolean("can_lose_datacenter", summary.CanLoseDatacenter);
             json.WriteNumber("size_in_use_bytes", newest.SizeInUseBytes);
             json.WriteNumber("quota_bytes", newest.QuotaBytes);
-            json.WriteNumber("feature_level", Answers(rows).Select(own => own.FeatureLevel).DefaultIfEmpty().Max());
+            json.WriteNumber("feature_level", survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max());
             json.WriteStartArray("alarms");
             foreach (ClusterAlarm alarm in newest.Alarms)
             {
@@ -309,7 +227,7 @@ internal static class StatusCommand
 
             json.WriteEndArray();
             json.WriteStartArray("members");
-            foreach (Row row in rows)
+            foreach (StatusRow row in rows)
             {
                 json.WriteStartObject();
                 json.WriteString("id", row.Member.Id.ToString("x", CultureInfo.InvariantCulture));
@@ -317,8 +235,8 @@ internal static class StatusCommand
                 json.WriteString("datacenter", row.Member.Datacenter);
                 json.WriteString("role", row.Member.Role);
                 json.WriteBoolean("reachable", row.Own is not null);
-                json.WriteBoolean("heard_by_peers", row.Own is not null || row.IsHeardByPeers);
-                json.WriteString("state", Role(row, leader));
+                json.WriteBoolean("heard_by_peers", survey.IsHeard(row));
+                json.WriteString("state", Role(row, survey, session));
                 if (row.Own is { } own)
                 {
                     json.WriteNumber("term", own.Term);
@@ -333,14 +251,15 @@ internal static class StatusCommand
                     json.WriteNumber("disk_free_bytes", own.DiskFreeBytes);
                     json.WriteString("space_refusal", own.SpaceRefusal);
                     json.WriteString("version", own.Version);
+                    DataWriter.Texts(json, "warnings", own.Warnings);
                 }
 
-                if (leaderView?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen)
+                if (survey.Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen)
                 {
                     json.WriteNumber("rtt_milliseconds", Math.Round(seen.RttMilliseconds, 3));
                 }
 
-                if (UpgradeLine.VersionOf(row.Member, Answers(rows)) is > 0 and int version)
+                if (UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version)
                 {
                     json.WriteNumber("protocol_version", version);
                 }
@@ -370,22 +289,24 @@ internal static class StatusCommand
         });
 
     /// <summary>What it does now, and what it is for where that differs.</summary>
-    private static string Role(Row row, ulong leader) =>
+    private static string Role(StatusRow row, StatusSurvey survey, CommandSession session) =>
         row.Own switch
         {
-            null when row.IsHeardByPeers => $"{row.Member.Role}, no client port",
+            null when survey.IsHeard(row) && row.Member.ClientUrls.Count == 0 => $"{row.Member.Role}, no client port",
+            null when survey.IsHeard(row) && !row.Member.ClientUrls.Any(session.Client.MayFollow) =>
+                $"{row.Member.Role}, not asked without TLS",
             null => $"{row.Member.Role}, no answer",
             { Failure.Length: > 0 } => "failed",
-            _ when row.Member.Id == leader => "leader",
+            _ when row.Member.Id == survey.Newest.LeaderId => "leader",
             { NoQuorum: true } => $"{row.Member.Role}, no quorum",
             _ => row.Member.Role,
         };
 
-    private static long Lag(Row row, long committed) => Math.Max(0, committed - row.Own!.AppliedIndex);
+    private static long Lag(StatusRow row, long committed) => Math.Max(0, committed - row.Own!.AppliedIndex);
 
     private static string Number(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
-    private static string Rtt(Row row, ClusterStatusResponse? leaderView) =>
+    private static string Rtt(StatusRow row, ClusterStatusResponse? leaderView) =>
         leaderView?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen
             ? string.Create(CultureInfo.InvariantCulture, $"{seen.RttMilliseconds:0.0} ms")
             : "-";

@@ -37,7 +37,7 @@ internal static class VerifyCommand
             return await LocalFiles
                 .RunAsync(() =>
                     File.Exists(name)
-                        ? VerifyBackup(name, key.Load(parsed), session)
+                        ? VerifyBackup(name, key.Load(parsed, session), session)
                         : VerifyDirectory(name, session.Data)
                 )
                 .ConfigureAwait(false);

@@ -21,6 +21,7 @@ internal static partial class OtherVariables
         "USER",
         "PASSWORD",
         "CONTEXT",
+        "BACKUP_KEY_FILE",
     ];
 
     private static readonly string[] Known =

@@ -176,8 +176,8 @@ internal sealed class SettingSources
     }
 
     /// <summary>
-    /// A variable that only Loom could mean ends the start. Images and charts for etcd set variables of their own,
-    /// which etcd ignores with a warning: of those only a misspelt setting ends it.
+    /// Images, charts and scripts set variables of their own, such as LOOM_VERSION. Only a misspelt setting ends the
+    /// start. Any other variable is ignored with a warning, as etcd does.
     /// </summary>
     private void TakeUnknown(string prefix, string variable)
     {
@@ -185,13 +185,11 @@ internal sealed class SettingSources
             variable[prefix.Length..],
             SettingTable.All.Where(s => s.Use != SettingUse.Hidden).Select(s => s.Variable)
         );
-        if (prefix == "LOOM_" || (near is not null && SettingTable.FindVariable(near)!.Use != SettingUse.Ignored))
+        if (near is not null && SettingTable.FindVariable(near)!.Use != SettingUse.Ignored)
         {
             throw new ConfigurationException(
                 $"unknown setting {variable}",
-                near is null
-                    ? "unset it; loom serve --help lists the settings"
-                    : $"did you mean {prefix}{near}? Unset {variable}"
+                $"did you mean {prefix}{near}? Unset {variable}"
             );
         }
 

@@ -140,7 +140,9 @@ internal sealed class NodeServer : IAsyncDisposable
             }
 
             application.Services.GetRequiredService<NodeMetrics>().Start();
-            application.Services.GetRequiredService<PortAnswers>().Start(() => NodePortFacts.Of(settings));
+            application
+                .Services.GetRequiredService<PortAnswers>()
+                .Start(() => NodePortFacts.Of(settings), tls is null ? null : () => tls.Certificates);
             await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
             return new NodeServer(application);
         }

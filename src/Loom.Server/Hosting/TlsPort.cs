@@ -24,6 +24,9 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
 
     private readonly SeldomLine line = new();
 
+    /// <summary>What the port shows and trusts now. That is not what the files hold, if those cannot be used.</summary>
+    public IReadOnlyList<CertificateFacts> Certificates => CertificateFacts.InUse("client", files);
+
     /// <summary>Puts TLS before HTTP on a listening address.</summary>
     public void Use(ListenOptions listen, ClientConnections connections)
     {
@@ -41,11 +44,14 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
             }
         );
         listen.Use(next =>
-            connection =>
+            async connection =>
             {
                 connections.Finish(connection);
                 CertifiedUser.Find(connection, files.Options);
-                return next(connection);
+                using IDisposable? trust = files.Connections.Add(connection.Features.Get<TlsCheck>()!, () =>
+                    connection.Abort(new ConnectionAbortedException("its CA is no longer trusted"))
+                );
+                await next(connection).ConfigureAwait(false);
             }
         );
     }

@@ -211,19 +211,31 @@ internal sealed class CallerAccess
     }
 
     private void RequireJudged(AuthState auth, KeyRange range) =>
-        Require(auth, (state, user) => Authorisation.CheckRead(state, user, range));
+        Require(
+            auth,
+            (state, user) => Authorisation.CheckRead(state, user, range),
+            (_, _) => new Denial("read", range)
+        );
 
     /// <summary>Refuses who may not run a read-only transaction.</summary>
     public void RequireRead(AuthState auth, Transaction transaction)
     {
         if (identity is not null && auth.IsEnabled)
         {
-            Require(auth, (state, user) => Authorisation.CheckRead(state, user, transaction, NoLeases));
+            Require(
+                auth,
+                (state, user) => Authorisation.CheckRead(state, user, transaction, NoLeases),
+                (state, user) => Authorisation.FirstDenial(new TransactionCommand(transaction), user, state, NoLeases)
+            );
         }
     }
 
-    /// <summary>Refuses, by these users and roles, whom the rule refuses.</summary>
-    public void Require(AuthState auth, Func<AuthState, AuthUser, LoomErrorCode> rule)
+    /// <summary>Refuses, by these users and roles, whom the rule refuses. Only then <c>denial</c> is asked what was refused.</summary>
+    public void Require(
+        AuthState auth,
+        Func<AuthState, AuthUser, LoomErrorCode> rule,
+        Func<AuthState, AuthUser, Denial?>? denial = null
+    )
     {
         if (identity is null || !auth.IsEnabled)
         {
@@ -241,7 +253,7 @@ internal sealed class CallerAccess
 
         if (refusal != 0)
         {
-            throw Refusals.ToException(refusal);
+            throw Refuse(refusal, auth, caller, denial);
         }
     }
 
@@ -297,12 +309,24 @@ internal sealed class CallerAccess
                     : Judge(command);
             if (refusal != 0)
             {
-                throw Refusals.ToException(refusal);
+                throw Refuse(refusal, Auth.State, caller, (auth, user) =>
+                    Authorisation.FirstDenial(command, user, auth, Replica.Machine)
+                );
             }
         }
 
         return await Replica.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
     }
+
+    private static LoomException Refuse(
+        LoomErrorCode refusal,
+        AuthState auth,
+        Caller caller,
+        Func<AuthState, AuthUser, Denial?>? denial
+    ) =>
+        refusal != LoomErrorCode.PermissionDenied ? Refusals.ToException(refusal)
+        : auth.FindUser(caller.User) is { } user ? Denial.ToException(caller.User, denial?.Invoke(auth, user))
+        : Denial.OfUnknownUser(caller.User);
 
     private static void RequireKeys(Command command)
     {

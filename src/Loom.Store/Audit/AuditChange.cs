@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Text;
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Rules;
 
 namespace Loom.Store.Audit;
@@ -106,21 +106,9 @@ internal readonly record struct AuditChange(
         );
 
     private static (string, string)[] Range(KeyRange range) =>
-        range.IsSingle ? [("key", Text(range.Start))] : [("key", Text(range.Start)), ("end", Text(range.End))];
-
-    /// <summary>Other bytes than printable ASCII become \xNN, and so does the backslash.</summary>
-    private static string Text(ReadOnlyMemory<byte> key)
-    {
-        StringBuilder text = new();
-        foreach (byte b in key.Span)
-        {
-            _ = b is >= 0x20 and < 0x7F and not (byte)'\\'
-                ? text.Append((char)b)
-                : text.Append(CultureInfo.InvariantCulture, $"\\x{b:x2}");
-        }
-
-        return text.ToString();
-    }
+        range.IsSingle
+            ? [("key", PrintableKey.Escape(range.Start))]
+            : [("key", PrintableKey.Escape(range.Start)), ("end", PrintableKey.Escape(range.End))];
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 

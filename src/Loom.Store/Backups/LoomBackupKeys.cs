@@ -88,7 +88,7 @@ public sealed class LoomBackupKeys
 
     private static LoomBackupKeys Read(string path, Stream file)
     {
-        const string MakeOne = "Name a file that loom backups key, or LoomBackupKeys.Create, has made";
+        const string MakeOne = "Name a file that loom backup key, or LoomBackupKeys.Create, has made";
         byte[] bytes = new byte[MaxFileBytes + 1];
         int length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         if (length > MaxFileBytes)

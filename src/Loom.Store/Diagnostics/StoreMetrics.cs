@@ -48,12 +48,7 @@ internal sealed class StoreMetrics : IDisposable
     /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
     public StoreMetrics(string member, string directory)
     {
-        meter = new Meter(
-            new MeterOptions(MeterName)
-            {
-                Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))],
-            }
-        );
+        meter = new Meter(MeterOf(member, directory));
         write = meter.CreateHistogram(
             "loom.store.write.duration",
             "s",
@@ -65,6 +60,10 @@ internal sealed class StoreMetrics : IDisposable
             description: "Writes that ended without an outcome of the state: not applied, or not known."
         );
     }
+
+    /// <summary>For each meter of a member's store: the tags tell it from other stores in the process.</summary>
+    public static MeterOptions MeterOf(string member, string directory) =>
+        new(MeterName) { Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))] };
 
     /// <summary>The same writes, for the page.</summary>
     public WriteTimes Times { get; } = new();

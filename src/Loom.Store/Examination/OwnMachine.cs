@@ -54,6 +54,7 @@ internal sealed class OwnMachine(LoomOptions options)
                 FileSystem = drive.DriveFormat,
                 FreeBytes = drive.AvailableFreeSpace,
                 TotalBytes = drive.TotalSize,
+                FreeInodes = Posix.FreeInodes(directory),
                 MinFreeBytes = options.MinFreeDiskBytes,
             };
             return (facts, null);

@@ -16,6 +16,7 @@ internal sealed class SelfExamination : IDisposable
     private readonly LoomOptions options;
     private readonly Func<LoomStatus> status;
     private readonly Func<bool?> usersEnabled;
+    private readonly Func<string?> backupProblem;
     private readonly FlushTimes flushes;
     private readonly LinkProbe probe;
     private readonly OwnMachine machine;
@@ -25,8 +26,16 @@ internal sealed class SelfExamination : IDisposable
     /// <param name="options">Copied and checked by the caller.</param>
     /// <param name="status">The replica's.</param>
     /// <param name="usersEnabled">Null: the replica has no state yet.</param>
-    public SelfExamination(IRaftNode node, LoomOptions options, Func<LoomStatus> status, Func<bool?> usersEnabled)
+    /// <param name="backupProblem">Why the scheduled backups fail; null: they do not.</param>
+    public SelfExamination(
+        IRaftNode node,
+        LoomOptions options,
+        Func<LoomStatus> status,
+        Func<bool?> usersEnabled,
+        Func<string?> backupProblem
+    )
     {
+        this.backupProblem = backupProblem;
         (this.node, this.options, this.status, this.usersEnabled) = (node, options, status, usersEnabled);
         flushes = new FlushTimes(options.DataDirectory);
         probe = new LinkProbe(node);
@@ -64,6 +73,7 @@ internal sealed class SelfExamination : IDisposable
             Certificates = CertificateFacts.Read("peer", options.PeerTls),
             ElectionTimeoutMilliseconds = options.ElectionTimeout.TotalMilliseconds,
             PreferredDatacenters = options.PreferredDatacenters,
+            BackupProblem = backupProblem(),
             Settings = OwnSettings.Of(options),
             Links = await links.ConfigureAwait(false),
         };

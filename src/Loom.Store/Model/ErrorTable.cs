@@ -46,8 +46,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.NoQuorum,
             "no quorum",
-            "This member has no contact with a leader that has a majority of the voters. Writes and linearizable reads wait for one.",
-            "See which members are missing with: loom status; then start them. Until then a member that has data answers local reads: loom get KEY --consistency s (in the library: ReadConsistency.Local). If a majority of the voters is lost for good, stop the others and run: loom recover DIR."
+            "This member has no contact with a leader that has a majority of the voters. Writes and linearizable reads wait for one. The other members may be working.",
+            "Ask all members with: loom status. Use one that has a quorum, or start those that have stopped. Until then a member that has data answers local reads: loom get KEY --consistency s (in the library: ReadConsistency.Local). If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md."
         ),
         new(
             LoomErrorCode.Overloaded,
@@ -125,7 +125,7 @@ internal static class ErrorTable
             LoomErrorCode.Corruption,
             "corruption",
             "A file is damaged. Loom does not use damaged data. A member of a cluster copies the data from the others when it can.",
-            "Do what the message says. If other members are down, start them first, then this one. Delete no data directory while a quorum is missing: it may hold the only copy. If no quorum is left, see what each directory holds: loom recover DIR. A single member needs a backup: loom restore FILE."
+            "Do what the message says. If other members are down, start them first, then this one. Delete no data directory while a quorum is missing: it may hold the only copy. If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md. A single member needs a backup: loom restore FILE."
         ),
         new(
             LoomErrorCode.NotLeader,
@@ -155,7 +155,7 @@ internal static class ErrorTable
             LoomErrorCode.TargetExists,
             "target exists",
             "A backup replaces no file, and a restore needs a new directory: what is there may be the only copy.",
-            "Choose another name, or move away what is there; loom backup --force replaces a file."
+            "Choose another name, or move away what is there; loom backup save --force replaces a file."
         ),
         new(
             LoomErrorCode.StateAwaited,

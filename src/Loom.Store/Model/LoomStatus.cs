@@ -50,6 +50,12 @@ public sealed record LoomStatus
     /// <summary>Bytes of live records.</summary>
     public long SizeInUseBytes { get; init; }
 
+    /// <summary>
+    /// What an operator should mend on this member while it still works, in whole sentences. Examples are a peer
+    /// certificate that expires within 30 days, and scheduled backups that fail. Empty: nothing.
+    /// </summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>What may be lost: "You can lose any one datacenter." (PlacementProof).</summary>
     public string Placement { get; init; } = "";
 }

@@ -5,6 +5,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using Loom.Raft;
+using Loom.Shared;
 using Loom.Store.Diagnostics;
 using Loom.Store.Replica;
 
@@ -87,6 +88,13 @@ internal sealed class PageAnswers(StoreReplica replica, WriteTimes times)
             json.WriteNumber("copied", Math.Min(1, (double)copy.Bytes / copy.EstimatedBytes));
         }
 
+        json.WriteStartArray("warnings");
+        foreach (string warning in status.Warnings)
+        {
+            json.WriteStringValue(warning);
+        }
+
+        json.WriteEndArray();
         json.WriteNumber("failed", times.Failed);
         json.WriteStartArray("writes");
         foreach ((long microseconds, long count) in times.Read())
@@ -104,7 +112,7 @@ internal sealed class PageAnswers(StoreReplica replica, WriteTimes times)
     private static void WritePeers(Utf8JsonWriter json, RaftNodeStatus raft)
     {
         json.WriteStartObject("peers");
-        foreach (PeerStatus peer in raft.Peers.Where(peer => peer.Connected))
+        foreach (PeerStatus peer in raft.Peers.Where(peer => DoctorQuestions.Hears(raft, peer.Id)))
         {
             json.WriteStartObject(peer.Id.ToString());
             if (double.IsFinite(peer.RttMilliseconds))

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Shared;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Duties;
@@ -85,6 +86,12 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The scheduled backups, whose type lies on a higher floor. They end before the node closes.</summary>
     public IAsyncDisposable? Backups { get; set; }
 
+    /// <summary>Why the scheduled backups fail. It gives null while they work, or if there are none.</summary>
+    public Func<string?> BackupProblem { get; set; } = static () => null;
+
+    /// <summary>Watches the certificates of the peer port, and closes with the replica. Null: it speaks cleartext.</summary>
+    public CertificateMonitor? Certificates { get; init; }
+
     public LocalReads Reads { get; }
 
     public HashQueue Hashes { get; }
@@ -124,6 +131,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 SizeBytes = sizes.TotalBytes,
                 SizeInUseBytes = sizes.InUseBytes,
                 Placement = raft.Placement,
+                Warnings = Warnings(),
             };
         }
     }
@@ -137,7 +145,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             node,
             Options,
             () => Status,
-            () => Machine.IsAwaited ? null : Machine.Current.Auth.State.IsEnabled
+            () => Machine.IsAwaited ? null : Machine.Current.Auth.State.IsEnabled,
+            () => BackupProblem()
         );
 
     /// <summary>Throws from the moment at which closing begins.</summary>
@@ -159,6 +168,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
         Observer?.Dispose();
         examination?.Dispose();
+        Certificates?.Dispose();
 
         // Side by side: on a disk that hangs each waits for its limit, and the node needs the rest of the five seconds.
         // Hashes end before the records that they read are closed. The node closes those with the machine, and only if
@@ -176,6 +186,12 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         metrics?.Dispose();
         Machine.Waiters.Close();
         isClosed = true;
+    }
+
+    private IReadOnlyList<string> Warnings()
+    {
+        IReadOnlyList<string> certificates = Certificates?.Warnings ?? [];
+        return BackupProblem() is { } problem ? [.. certificates, problem] : certificates;
     }
 
     /// <summary>The part may wait for the applier's lock, and the applier may hang in its disk with that lock.</summary>

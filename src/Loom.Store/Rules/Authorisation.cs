@@ -1,4 +1,5 @@
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.State;
 
 namespace Loom.Store.Rules;
@@ -51,6 +52,14 @@ internal static class Authorisation
         command.Caller is not { } caller
         || !auth.IsEnabled
         || (auth.FindUser(caller.User) is { } user && (user.IsRoot || MayUse(lease, user, auth, leases)));
+
+    /// <summary>For the message of a refusal: the first thing in a command that a user may not do. Null: only root may.</summary>
+    public static Denial? FirstDenial(Command command, AuthUser user, AuthState auth, ILeaseKeys leases)
+    {
+        Grants grants = new(user, auth, leases);
+        _ = IsPermitted(command, grants);
+        return grants.Denial;
+    }
 
     private static LoomErrorCode Identify(Caller caller, AuthState auth, out AuthUser? user)
     {
@@ -170,9 +179,11 @@ internal static class Authorisation
         // No more than the command names.
         private SortedSet<long>? usable;
 
-        public bool MayRead(KeyRange range) => ranges.MayRead(range);
+        public Denial? Denial { get; private set; }
 
-        public bool MayWrite(KeyRange range) => ranges.MayWrite(range);
+        public bool MayRead(KeyRange range) => ranges.MayRead(range) || Deny(new Denial("read", range));
+
+        public bool MayWrite(KeyRange range) => ranges.MayWrite(range) || Deny(new Denial("write", range));
 
         public bool MayUse(long lease)
         {
@@ -182,7 +193,15 @@ internal static class Authorisation
             }
 
             // The first that may not be used ends the judgement: nothing to remember.
-            return Authorisation.MayUse(lease, user, auth, leases) && (usable ??= []).Add(lease);
+            return Authorisation.MayUse(lease, user, auth, leases)
+                ? (usable ??= []).Add(lease)
+                : Deny(new Denial("use", default, lease));
+        }
+
+        private bool Deny(Denial denial)
+        {
+            Denial = denial;
+            return false;
         }
     }
 }

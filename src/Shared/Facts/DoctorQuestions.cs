@@ -23,7 +23,7 @@ internal static class DoctorQuestions
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
 
     /// <summary>The failure detector's own threshold: about two seconds without a ping.</summary>
-    private const double Suspected = 8;
+    public const double Suspected = 8;
 
     /// <summary>How long the asker waits for the answer, as i32 milliseconds.</summary>
     public static byte[] Wait(TimeSpan wait)

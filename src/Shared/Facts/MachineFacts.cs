@@ -12,6 +12,9 @@ internal sealed record DiskFacts
 
     public long TotalBytes { get; set; }
 
+    /// <summary>How many more files can be made. Null: not known, or the file system has no such limit.</summary>
+    public long? FreeInodes { get; set; }
+
     /// <summary>Below this the member counts as short of disk.</summary>
     public long MinFreeBytes { get; set; }
 }

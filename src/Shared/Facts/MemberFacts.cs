@@ -37,6 +37,9 @@ internal sealed record MemberFacts
     /// <summary>Addresses of the peer port that other machines reach without a certificate.</summary>
     public IReadOnlyList<string> OpenPeerUrls { get; set; } = [];
 
+    /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
+    public string? BackupProblem { get; set; }
+
     public double ElectionTimeoutMilliseconds { get; set; }
 
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];

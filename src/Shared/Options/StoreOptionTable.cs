@@ -116,7 +116,7 @@ internal static class StoreOptionTable
         new(nameof(BackupDirectory), "", "folder of the scheduled backups; members may share it");
 
     public static TextOption BackupKeyFile { get; } =
-        new(nameof(BackupKeyFile), "", "key file that encrypts the scheduled backups; loom backups key makes one");
+        new(nameof(BackupKeyFile), "", "key file that encrypts the scheduled backups; loom backup key makes one");
 
     public static RangeOption<int> BackupKeep { get; } =
         new(nameof(BackupKeep), 7, OptionText.Count, "how many of its newest scheduled backups this member keeps")

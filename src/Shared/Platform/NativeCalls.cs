@@ -30,6 +30,9 @@ internal static unsafe partial class NativeCalls
     /// <summary>The path of something that the kernel tells about this process.</summary>
     public static string OfThisProcess(string name) => IsLinux ? "/proc/self/" + name : throw Refused("/proc");
 
+    /// <summary>Whether a path is the system's name for standard output. A file must not be put in its place.</summary>
+    public static bool IsStandardOutput(string path) => !OperatingSystem.IsWindows() && path == "/dev/stdout";
+
     /// <summary>The address of a Unix socket that has no file.</summary>
     public static string AbstractSocketName(string name) => IsLinux ? "\0" + name : throw Refused("abstract sockets");
 
@@ -49,6 +52,9 @@ internal static unsafe partial class NativeCalls
 
     public static int StatX(int directory, string path, int flags, uint mask, void* description) =>
         IsLinux ? C.statx(directory, path, flags, mask, description) : throw Refused("statx");
+
+    public static int StatVfs(string path, Span<ulong> description) =>
+        IsLinux ? C.statvfs(path, description) : throw Refused("statvfs");
 
     public static nint Send(SafeHandle socket, ReadOnlySpan<byte> bytes, int flags) =>
         IsLinux ? C.send(socket, bytes, bytes.Length, flags) : throw Refused("send");
@@ -162,6 +168,9 @@ internal static unsafe partial class NativeCalls
 
         [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
         public static partial int statx(int directory, string path, int flags, uint mask, void* description);
+
+        [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
+        public static partial int statvfs(string path, Span<ulong> description);
 
         [LibraryImport("libc")]
         public static partial nint send(SafeHandle socket, ReadOnlySpan<byte> bytes, nint length, int flags);

@@ -151,6 +151,20 @@ internal static class Posix
             : new DriveInfo(full).AvailableFreeSpace;
     }
 
+    /// <summary>How many more files this user may make there. Null: the system does not tell, or has no such limit.</summary>
+    public static long? FreeInodes(string directory)
+    {
+        // struct statvfs of a 64-bit Linux has 14 words: f_files is the sixth, and f_favail the eighth.
+        Span<ulong> words = stackalloc ulong[32];
+        return
+            NativeCalls.IsLinux
+            && Environment.Is64BitProcess
+            && NativeCalls.StatVfs(directory, words) == 0
+            && words[5] > 0
+            ? (long)Math.Min(words[7], long.MaxValue)
+            : null;
+    }
+
     /// <summary>open(2), on Linux and macOS. No child process inherits the file.</summary>
     public static SafeFileHandle Open(string act, string path, int flags, int mode)
     {

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Raft;
 
@@ -10,6 +11,15 @@ namespace Loom.Shared;
 /// </summary>
 internal sealed class TlsCheck
 {
+    // What the other side showed, its own certificate first, as DER: SslStream disposes of its own objects.
+    private byte[][] shown = [];
+
+    // The content of the CA file by which it was last found good.
+    private X509Certificate2Collection? trustedBy;
+
+    /// <summary>A CA file vouched for the other side's certificate.</summary>
+    public bool DependsOnAuthorities => trustedBy is not null;
+
     /// <summary>Why it was refused; null: it was not, or the handshake did not come so far.</summary>
     public string? Refusal { get; private set; }
 
@@ -58,6 +68,43 @@ internal sealed class TlsCheck
     ) =>
         options.TrustAnyCertificate
         || Judge(options, authorities, certificate, errors, host, "it shows no certificate");
+
+    /// <summary>Keeps what <see cref="IsStillTrusted"/> needs, after the certificate was taken. Always true.</summary>
+    public bool Keep(X509Certificate2Collection? authorities, X509Chain? chain)
+    {
+        if (Certificate is not null && authorities is not null)
+        {
+            shown = [Certificate.RawData, .. chain?.ChainPolicy.ExtraStore.Select(one => one.RawData) ?? []];
+            trustedBy = authorities;
+        }
+        return true;
+    }
+
+    /// <summary>Whether these CAs vouch for the certificate too. Times do not count: an open connection outlives them.</summary>
+    public bool IsStillTrusted(X509Certificate2Collection authorities)
+    {
+        if (ReferenceEquals(authorities, trustedBy))
+        {
+            return true;
+        }
+        X509Certificate2[] certificates = [.. shown.Select(bytes => X509CertificateLoader.LoadCertificate(bytes))];
+        try
+        {
+            using X509Chain chain = new() { ChainPolicy = TlsFiles.ChainPolicy(authorities) };
+            chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+            chain.ChainPolicy.ExtraStore.AddRange(certificates[1..]);
+            trustedBy = chain.Build(certificates[0]) ? authorities : null;
+            return trustedBy is not null;
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
+        finally
+        {
+            Array.ForEach(certificates, certificate => certificate.Dispose());
+        }
+    }
 
     private bool Judge(
         TlsOptions options,

@@ -52,7 +52,11 @@ internal sealed class TlsFiles
         read = Read();
         current = TlsMaterial.Of(options, read.Certificate, read.Key, read.Authorities);
         looked = now();
+        Connections = new TrustedConnections(() => Current, log);
     }
+
+    /// <summary>Those that end when their CA is taken out of the file.</summary>
+    public TrustedConnections Connections { get; }
 
     public TlsOptions Options { get; }
 
@@ -91,8 +95,9 @@ internal sealed class TlsFiles
             // A resumed session would stand on the certificates and the CA of the day it began.
             AllowTlsResume = !TlsCheck.AsksForCertificate(Options),
             AllowRenegotiation = false,
-            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                check.Caller(Options, material.Authorities, certificate as X509Certificate2, errors),
+            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                check.Caller(Options, material.Authorities, certificate as X509Certificate2, errors)
+                && check.Keep(material.Authorities, chain),
         };
     }
 
@@ -111,8 +116,9 @@ internal sealed class TlsFiles
             CertificateChainPolicy = ChainPolicy(material.Authorities),
             AllowTlsResume = false,
             AllowRenegotiation = false,
-            RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
-                check.Dialled(Options, material.Authorities, host, certificate as X509Certificate2, errors),
+            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                check.Dialled(Options, material.Authorities, host, certificate as X509Certificate2, errors)
+                && check.Keep(material.Authorities, chain),
         };
     }
 

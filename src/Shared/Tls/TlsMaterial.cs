@@ -19,8 +19,13 @@ internal sealed class TlsFileException(string message, string fix) : Exception(m
 /// </summary>
 internal sealed class TlsMaterial
 {
-    private TlsMaterial(SslStreamCertificateContext certificate, X509Certificate2Collection? authorities)
+    private TlsMaterial(
+        SslStreamCertificateContext certificate,
+        X509Certificate2Collection chain,
+        X509Certificate2Collection? authorities
+    )
     {
+        Chain = chain;
         Certificate = certificate;
         Authorities = authorities;
     }
@@ -28,6 +33,9 @@ internal sealed class TlsMaterial
     public SslStreamCertificateContext Certificate { get; }
 
     public X509Certificate2 Leaf => Certificate.TargetCertificate;
+
+    /// <summary>The certificates of its file: its own, then the intermediates.</summary>
+    public X509Certificate2Collection Chain { get; }
 
     /// <summary>Null: those of the machine.</summary>
     public X509Certificate2Collection? Authorities { get; }
@@ -53,15 +61,15 @@ internal sealed class TlsMaterial
                 "name the two files that were made together"
             );
         }
-        chain.RemoveAt(0);
         try
         {
             return new TlsMaterial(
                 SslStreamCertificateContext.Create(
                     NativeCalls.IsLinux ? leaf : WithStoredKey(leaf),
-                    chain,
+                    [.. chain.Skip(1)],
                     offline: true
                 ),
+                chain,
                 authorities is null ? null : Roots(names.TrustedCaFile!, authorities)
             );
         }

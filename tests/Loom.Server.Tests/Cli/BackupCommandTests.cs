@@ -121,7 +121,7 @@ internal sealed class BackupCommandTests
     [Test]
     public async Task Nobody_there_is_exit_code_6()
     {
-        CommandRun run = await CommandRun.OfAsync("backup", file, "--endpoints", "127.0.0.1:1");
+        CommandRun run = await CommandRun.OfAsync("backup", "save", file, "--endpoints", "127.0.0.1:1");
         Assert.That(run.Code, Is.EqualTo(6));
         Assert.That(Names(), Is.Empty);
     }
@@ -145,7 +145,7 @@ internal sealed class BackupCommandTests
     }
 
     private Task<CommandRun> BackUpAsync(params string[] options) =>
-        CommandRun.OfAsync(["backup", file, "--endpoints", node.Endpoint, .. options]);
+        CommandRun.OfAsync(["backup", "save", file, "--endpoints", node.Endpoint, .. options]);
 
     private string[] Names() => [.. Directory.EnumerateFileSystemEntries(root).Select(path => Path.GetFileName(path))];
 }

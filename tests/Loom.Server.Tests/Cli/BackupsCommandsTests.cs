@@ -1,10 +1,11 @@
 using System.Text.Json;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
-/// <summary><c>loom backups</c>, and <c>--backup-key-file</c> of the other commands.</summary>
+/// <summary><c>loom backup</c>, and <c>--backup-key-file</c> of the other commands.</summary>
 [TestFixture]
 internal sealed class BackupsCommandsTests
 {
@@ -23,9 +24,9 @@ internal sealed class BackupsCommandsTests
     [Test]
     public async Task A_key_is_made_once_and_rotated_and_never_shown()
     {
-        CommandRun made = await CommandRun.OfAsync("backups", "key", Key);
-        CommandRun again = await CommandRun.OfAsync("backups", "key", Key);
-        CommandRun rotated = await CommandRun.OfAsync("backups", "key", Key, "--rotate");
+        CommandRun made = await CommandRun.OfAsync("backup", "key", Key);
+        CommandRun again = await CommandRun.OfAsync("backup", "key", Key);
+        CommandRun rotated = await CommandRun.OfAsync("backup", "key", Key, "--rotate");
 
         IReadOnlyList<string> ids = LoomBackupKeys.Load(Key).Ids;
         Assert.That(made.Output, Is.EqualTo($"file\t{Key}\nkey id\t{ids[0]}\n"));
@@ -42,6 +43,7 @@ internal sealed class BackupsCommandsTests
 
         CommandRun saved = await CommandRun.OfAsync(
             "backup",
+            "save",
             Backup,
             "--backup-key-file",
             Key,
@@ -52,11 +54,11 @@ internal sealed class BackupsCommandsTests
         Assert.That(saved.Output, Does.Contain($"key id\t{id}\n"), saved.Error);
         Assert.That(await CommandRun.OfAsync("verify", Backup, "--backup-key-file", Key), Is.EqualTo(saved));
         Assert.That(
-            await CommandRun.OfAsync("backups", "test", root, "--backup-key-file", Key, "-q"),
+            await CommandRun.OfAsync("backup", "test", root, "--backup-key-file", Key, "-q"),
             Is.EqualTo(saved)
         );
         using JsonDocument list = JsonDocument.Parse(
-            (await CommandRun.OfAsync("backups", "list", root, "-o", "json")).Output
+            (await CommandRun.OfAsync("backup", "list", root, "-o", "json")).Output
         );
         Assert.That(
             list.RootElement.GetProperty("backups")
@@ -73,7 +75,7 @@ internal sealed class BackupsCommandsTests
     [Test]
     public async Task The_test_of_a_folder_fails_if_it_is_empty_or_its_newest_backup_is_damaged()
     {
-        CommandRun empty = await CommandRun.OfAsync("backups", "test", root);
+        CommandRun empty = await CommandRun.OfAsync("backup", "test", root);
         Assert.That(
             (empty.Code, empty.Error.Contains("holds no backup", StringComparison.Ordinal)),
             Is.EqualTo((1, true))
@@ -81,17 +83,90 @@ internal sealed class BackupsCommandsTests
 
         string file = Path.Combine(root, "loom-east-00000000000000c1-20300101T023000Z-r42.backup");
         await File.WriteAllBytesAsync(file, new byte[100]);
-        CommandRun list = await CommandRun.OfAsync("backups", "list", root);
-        CommandRun test = await CommandRun.OfAsync("backups", "test", root);
+        CommandRun list = await CommandRun.OfAsync("backup", "list", root);
+        CommandRun test = await CommandRun.OfAsync("backup", "test", root);
 
         Assert.That(list.Output, Is.EqualTo($"2030-01-01T02:30:00Z\teast\t42\t100\t-\t{file}\n"));
         Assert.That((test.Code, test.Error[..14]), Is.EqualTo((1, "error LOOM1020")));
     }
 
     [Test]
+    public async Task The_variable_of_the_key_file_encrypts_as_the_option_does()
+    {
+        string id = LoomBackupKeys.Create(Key).Ids[0];
+        await using TestNode node = await TestNode.StartAsync();
+        await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+        Dictionary<string, string> variables = new()
+        {
+            ["LOOM_BACKUP_KEY_FILE"] = Key,
+            ["LOOM_ENDPOINTS"] = node.Endpoint,
+        };
+
+        await CommandRun.OfAsync(variables, "backup", "save", Backup);
+
+        Assert.That(LoomBackup.List(root).Single().KeyId, Is.EqualTo(id));
+        Assert.That((await CommandRun.OfAsync(variables, "backup", "test", Backup)).Code, Is.Zero);
+    }
+
+    [Test]
+    public async Task The_old_spellings_work_with_a_warning()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+        CommandRun saved = await CommandRun.OfAsync("--endpoints", node.Endpoint, "backup", "--force", Backup);
+        CommandRun listed = await CommandRun.OfAsync("backups", "list", root);
+
+        Assert.That(
+            (saved.Code, saved.Error),
+            Is.EqualTo((0, "warning: loom backup FILE is now loom backup save FILE\n"))
+        );
+        Assert.That(listed.Error, Is.EqualTo("warning: loom backups is now loom backup\n"));
+        Assert.That(listed.Output, Does.Contain(Backup));
+    }
+
+    [TestCase("list")]
+    [TestCase("lst")]
+    [TestCase("keys")]
+    [TestCase("verify")]
+    public async Task A_command_is_never_taken_for_the_name_of_a_file(string word)
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        CommandRun run = await CommandRun.OfAsync("backup", word, "--endpoints", node.Endpoint);
+        Assert.That((run.Code, File.Exists(word)), Is.EqualTo((2, false)));
+    }
+
+    [TestCase("", "-", Category = Tier.Full)]
+    [TestCase("--backup-key-file key", "/dev/stdin", Category = Tier.Slow)]
+    public async Task A_backup_goes_through_a_pipe(string key, string input)
+    {
+        LoomBackupKeys.Create(Key);
+        await using TestNode node = await TestNode.StartAsync();
+        await node.Store.PutAsync("a"u8.ToArray(), new byte[1 << 20]);
+        string loom = string.Join(' ', NodeProgram.Command(NodeProgram.Today, []).Select(word => $"'{word}'"));
+        string save = $"{loom} backup save - --endpoints {node.Endpoint} --timeout 60s {key}";
+
+        string output = Interop.Run(
+            "bash",
+            [
+                "-c",
+                $"""
+                set -e -o pipefail; cd '{root}'; export TMPDIR=$PWD/tmp; mkdir tmp
+                {save} | tee copy | {loom} backup restore {input} --data-dir data {key}
+                {loom} backup test - {key} <copy
+                if {save} | true; then echo a reader that left was not noticed; fi
+                """,
+            ]
+        );
+
+        Assert.That(output, Does.Contain($"backup\t{input}, revision 2").And.Not.Contain("not noticed"));
+        Assert.That(LoomBackup.List(root).Single().KeyId, key.Length > 0 ? Is.Not.Null : Is.Null);
+        Assert.That(Directory.GetDirectories(Path.Combine(root, "tmp"), "loom-*"), Is.Empty);
+    }
+
+    [Test]
     public async Task An_empty_name_of_a_key_file_writes_no_backup()
     {
-        CommandRun run = await CommandRun.OfAsync("backup", Backup, "--backup-key-file", "");
+        CommandRun run = await CommandRun.OfAsync("backup", "save", Backup, "--backup-key-file", "");
         Assert.That(run.Error, Does.Contain("--backup-key-file"));
         Assert.That((run.Code, File.Exists(Backup)), Is.EqualTo((2, false)));
     }

@@ -117,7 +117,10 @@ internal sealed class ClusterAdviceTests
             {
                 await serve.WaitUntilReadyAsync();
                 Assert.That((await CommandRun.OfAsync("--endpoints", endpoint, "put", "a", "1")).Code, Is.Zero);
-                Assert.That((await CommandRun.OfAsync("--endpoints", endpoint, "backup", backup)).Code, Is.Zero);
+                Assert.That(
+                    (await CommandRun.OfAsync("--endpoints", endpoint, "backup", "save", backup)).Code,
+                    Is.Zero
+                );
             }
 
             string log = Directory.GetFiles(Path.Combine(data, "raft"), "*.log")[0];

@@ -16,7 +16,8 @@ internal sealed class CompletionTests
     [TestCase("completion bash ", "")]
     [TestCase("serve --data-d", "--data-dir")]
     [TestCase("serve --endp", "")]
-    [TestCase("backup ", "")]
+    [TestCase("backup ", "save list test restore key")]
+    [TestCase("backup save ", "")]
     [TestCase("explain LOOM107", "LOOM1070 LOOM1071 LOOM1072")]
     [TestCase("put -- --pre", "")]
     public async Task The_program_offers_what_may_follow(string line, string expected)

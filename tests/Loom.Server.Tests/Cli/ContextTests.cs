@@ -56,7 +56,13 @@ internal sealed class ContextTests
         "context other endpoints other:1 user bob"
     )]
     [TestCase("--context other", "LOOM_PASSWORD=v", "context other endpoints other:1 user bob password (hidden)")]
-    [TestCase("--context now --endpoints f:1", "", "context now endpoints f:1 user ann password (hidden)")]
+    [TestCase(
+        "--context now --endpoints http://now:1",
+        "",
+        "context now endpoints http://now:1 user ann password (hidden)"
+    )]
+    [TestCase("--context now --endpoints f:1 --password p", "", "context now endpoints f:1 user ann password (hidden)")]
+    [TestCase("--context other --endpoints f:1", "", "context other endpoints f:1 user bob")]
     [TestCase("--endpoints f:1", "LOOM_ENDPOINTS=v:1", "endpoints f:1")]
     [TestCase("", "ETCDCTL_ENDPOINTS=v:1", "endpoints v:1")]
     [TestCase("", "LOOM_USER=carl", "context now endpoints now:1 user carl")]
@@ -87,6 +93,20 @@ internal sealed class ContextTests
         CommandRun run = await RunAsync(line, variables);
         Assert.That((run.Code, File.Exists(Location)), Is.EqualTo((2, false)));
         Assert.That(run.Error, Does.StartWith("error: " + problem));
+    }
+
+    [TestCase("http://other:1")]
+    [TestCase("https://other:1")]
+    [TestCase("http://prod:1")]
+    [TestCase("prod:1")]
+    [TestCase("https://prod:1,https://other:1")]
+    public async Task The_password_of_a_context_goes_only_to_its_own_endpoints(string endpoints)
+    {
+        await RunAsync("context add prod --endpoints https://prod:1,https://prod:2 --user ann:secret");
+        CommandRun run = await RunAsync($"get a --endpoints {endpoints}", "LOOM_CONTEXT=prod");
+        Assert.That(run.Code, Is.EqualTo(2));
+        Assert.That(run.Error, Does.Contain("the context's password was not sent"));
+        Assert.That((await RunAsync("context show --endpoints https://prod:2", "LOOM_CONTEXT=prod")).Code, Is.Zero);
     }
 
     [TestCase("{\"contexts\":")]

@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Hosting.Protos;
 
@@ -39,15 +40,18 @@ internal sealed class LossSentenceTests
     [TestCase("majority", 1)]
     [TestCase("two-datacenters", 1)]
     public void A_missing_voter_of_five_leaves_one(string goal, int further) =>
-        Assert.That(LossSentence.Further([East, East2, West, West2, South], [South], goal), Is.EqualTo(further));
+        Assert.That(Further([East, East2, West, West2, South], [South], goal), Is.EqualTo(further));
 
     [TestCase("majority", 1)]
     [TestCase("two-datacenters", 0)]
     public void A_goal_of_two_datacenters_counts_what_would_leave_one_alone(string goal, int further)
     {
         ClusterMember east3 = Voter("east3", "east");
-        Assert.That(LossSentence.Further([East, East2, east3, West, South], [South], goal), Is.EqualTo(further));
+        Assert.That(Further([East, East2, east3, West, South], [South], goal), Is.EqualTo(further));
     }
+
+    private static int Further(ClusterMember[] members, ClusterMember[] missing, string goal) =>
+        FurtherLosses.OfVoters(LossSentence.Configuration(members, goal), [.. missing.Select(m => new MemberId(m.Id))]);
 
     private static ClusterMember Voter(string name, string datacenter) =>
         new()

@@ -18,7 +18,9 @@ internal sealed class ProgressTests
         await node.Store.PutAsync("a"u8.ToArray(), new byte[1_000_000]);
         using Shell shell = new(node.Endpoint);
 
-        string backup = (await shell.StartOnTerminal("loom backup one --timeout 60s -o json >data").EndAsync()).Output;
+        string backup = (
+            await shell.StartOnTerminal("loom backup save one --timeout 60s -o json >data").EndAsync()
+        ).Output;
         Assert.That(backup, Does.Match("\rbackup" + Bar).And.Contain("verifying the backup").And.EndWith(Cleared));
         using JsonDocument data = JsonDocument.Parse(await shell.ReadAsync("data"));
         Assert.That(data.RootElement.GetProperty("keys").GetInt32(), Is.EqualTo(1));
@@ -26,9 +28,9 @@ internal sealed class ProgressTests
         string restore = (await shell.StartOnTerminal("loom restore one --data-dir d -o json").EndAsync()).Output;
         Assert.That(restore, Does.Match("\rrestore" + Bar).And.Contain(Cleared + "{\"format\""));
 
-        string quiet = (await shell.StartOnTerminal("loom backup two --timeout 60s -q").EndAsync()).Output;
+        string quiet = (await shell.StartOnTerminal("loom backup save two --timeout 60s -q").EndAsync()).Output;
         Assert.That(quiet, Does.Contain("revision").And.Not.Match(Bar));
-        Assert.That((await shell.RunAsync("loom backup three --timeout 60s")).Error, Is.Empty);
+        Assert.That((await shell.RunAsync("loom backup save three --timeout 60s")).Error, Is.Empty);
     }
 
     [Test]

@@ -378,7 +378,10 @@ internal sealed partial class RecoverCommandTests
     private async Task GrowAsync(ProcessCluster alone, string survivor)
     {
         string file = Path.Combine(root, "grown.backup");
-        Assert.That((await CommandRun.OfAsync("backup", file, "--endpoints", alone.Endpoint(survivor))).Code, Is.Zero);
+        Assert.That(
+            (await CommandRun.OfAsync("backup", "save", file, "--endpoints", alone.Endpoint(survivor))).Code,
+            Is.Zero
+        );
         await alone.KillAsync(survivor);
         string directory = Directory.CreateDirectory(Path.Combine(root, "grown")).FullName;
         using ProcessCluster cluster = new(directory, ["south1@south", "north1@north", "mid1@mid"]);

@@ -389,7 +389,7 @@ internal sealed class RestoreCommandTests
             );
         }
 
-        Assert.That((await CommandRun.OfAsync("backup", path, "--endpoints", node.Endpoint)).Code, Is.Zero);
+        Assert.That((await CommandRun.OfAsync("backup", "save", path, "--endpoints", node.Endpoint)).Code, Is.Zero);
         return path;
     }
 
@@ -423,7 +423,7 @@ internal sealed class RestoreCommandTests
 
         HashKVResponse hash = await new Maintenance.MaintenanceClient(channel).HashKVAsync(new HashKVRequest());
         oldHash = hash.Hash;
-        CommandRun run = await CommandRun.OfAsync("backup", file, "--endpoints", url["http://".Length..]);
+        CommandRun run = await CommandRun.OfAsync("backup", "save", file, "--endpoints", url["http://".Length..]);
         Assert.That(run.Code, Is.Zero, run.Error);
         serve.Signal("TERM");
         await serve.WaitForExitAsync(TimeSpan.FromSeconds(60));

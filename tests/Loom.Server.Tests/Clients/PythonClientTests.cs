@@ -52,7 +52,8 @@ internal sealed class PythonClientTests
         await using ServedNode node = await ServedNode.StartAsync(folder);
         using GrpcChannel channel = NodeClient.Open(
             "https://" + node.Endpoint,
-            ClientTls.Of(folder["ca.crt"], "", "", skipVerify: false)
+            ClientTls.Of(folder["ca.crt"], "", "", skipVerify: false),
+            TimeSpan.FromMinutes(1)
         );
         await KnownUsers.EnableAsync(channel);
         Assert.That(

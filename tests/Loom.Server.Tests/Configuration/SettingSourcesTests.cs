@@ -232,13 +232,20 @@ internal sealed class SettingSourcesTests
         );
 
     [TestCase("LOOM_DATADIR", "did you mean LOOM_DATA_DIR?")]
-    [TestCase("LOOM_GREETING", "--help")]
-    [TestCase("LOOM_PORT", "--help")]
     [TestCase("ETCD_INITIAL_CLUSTERS", "did you mean ETCD_INITIAL_CLUSTER?")]
-    public void An_unknown_variable_ends_the_start(string variable, string fix) =>
+    public void A_misspelt_setting_ends_the_start(string variable, string fix) =>
         Assert.That(
             () => Read([], new Dictionary<string, string> { [variable] = "2379" }),
             Throws.TypeOf<ConfigurationException>().With.Message.Contains(variable).And.Property("Fix").Contains(fix)
+        );
+
+    [TestCase("LOOM_VERSION")]
+    [TestCase("LOOM_GREETING")]
+    [TestCase("LOOM_HOME")]
+    public void A_variable_that_is_near_no_setting_gives_a_warning(string variable) =>
+        Assert.That(
+            Read([], new Dictionary<string, string> { [variable] = "1.2" }).Warnings,
+            Is.EqualTo(new[] { $"{variable} is not a setting of loom serve and is ignored" })
         );
 
     /// <summary>Images of etcd set variables of their own, and the client commands have theirs.</summary>

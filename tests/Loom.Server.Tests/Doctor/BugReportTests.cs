@@ -88,8 +88,7 @@ internal sealed class BugReportTests
 
         await embedded.DisposeAsync();
         DoctorRun alone = await DoctorRun.UntilAsync(
-            run =>
-                run.Names("no-quorum") && run.Run.Output.Contains("a login with a password", StringComparison.Ordinal),
+            run => run.Names("no-quorum") && run.Examined == 1,
             [.. east, .. Root]
         );
         Assert.That(alone.Run.Code, Is.EqualTo(9));

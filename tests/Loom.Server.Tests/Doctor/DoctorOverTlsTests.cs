@@ -75,7 +75,7 @@ internal sealed class DoctorOverTlsTests
 
         await DoctorRun.UntilAsync(
             run =>
-                run.Names("no-quorum", "member-down west1", "member-down south1")
+                run.Names("no-quorum", "member-unknown west1", "member-unknown south1")
                 && run.Facts!.Members.Any(member => member.Facts is { Status: { NoQuorum: true, UsersEnabled: true } }),
             As("root")
         );

@@ -14,7 +14,12 @@ internal sealed class RulesTests
     [
         ("healthy", _ => { }, ""),
         ("killed", p => p.Kill("c"), "Critical member-down c"),
-        ("two killed", KillTwo, "Critical member-down b; Critical member-down c; Critical no-quorum"),
+        ("two killed", KillTwo, "Critical no-quorum; Warning member-unknown b; Warning member-unknown c"),
+        (
+            "alone without a quorum",
+            p => (p["b"].Status.HasLeader, p["b"].Status.NoQuorum) = (false, true),
+            "Critical member-cut-off b"
+        ),
         ("just frozen", p => Freeze(p, isHeard: false), "Critical member-down c"),
         ("slow, and its pings arrive", p => Freeze(p, isHeard: true), "Warning not-examined c"),
         (
@@ -53,6 +58,10 @@ internal sealed class RulesTests
         ("disk below its limit", p => p["b"].Disk!.FreeBytes = 63 * MiB, "Critical disk-full b"),
         ("alarm LOWDISK", p => p["b"].Status.OwnAlarms = ["LOWDISK"], "Critical disk-full b"),
         ("paused", p => p["b"].Status.Pause = "no space", "Critical disk-full b"),
+        ("enough inodes", p => p["b"].Disk!.FreeInodes = 100, ""),
+        ("few inodes", p => p["b"].Disk!.FreeInodes = 99, "Warning disk-low b"),
+        ("no inodes", p => p["b"].Disk!.FreeInodes = 0, "Critical disk-full b"),
+        ("backups fail", p => p["b"].BackupProblem = "No space.", "Warning backup-fails b"),
         ("file system hangs", p => p["b"].Disk = null, "Warning disk-unreadable b"),
         ("flush at the limit", p => p["b"].FlushMilliseconds = 50, ""),
         ("flush slow", p => p["b"].FlushMilliseconds = 51, "Warning disk-slow b"),

@@ -190,7 +190,7 @@ internal sealed class SeededFaultsTests
         await DoctorRun.UntilAsync(run => run.Run.Code == 0, [.. ignoring, "--ignore", "datacenter-fatal"]);
 
         await ward.SeedAsync(() => ward.Kill("west"), "member-down west");
-        await ward.SeedAsync(() => ward.Kill("south"), "member-down south", "no-quorum");
+        await ward.SeedAsync(() => ward.Kill("south"), "member-unknown south", "no-quorum");
         ward.KillAll();
         DoctorRun none = await ward.UntilAsync(run => run.Names("endpoint-down"));
         Assert.That((none.Run.Code, none.Examined), Is.EqualTo((6, 0)));

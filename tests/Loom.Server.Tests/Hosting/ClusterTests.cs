@@ -192,7 +192,7 @@ internal sealed class ClusterTests
     private static async Task<long> BackedUpAsync(string directory, string endpoint)
     {
         string file = Path.Combine(directory, Path.GetRandomFileName());
-        CommandRun run = await CommandRun.OfAsync("backup", file, "--endpoints", endpoint, "-o", "json");
+        CommandRun run = await CommandRun.OfAsync("backup", "save", file, "--endpoints", endpoint, "-o", "json");
         Assert.That((run.Code, run.Error), Is.EqualTo((0, "")));
         using JsonDocument json = JsonDocument.Parse(run.Output);
         return json.RootElement.GetProperty("keys").GetInt64();

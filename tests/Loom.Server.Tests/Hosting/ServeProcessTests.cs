@@ -137,7 +137,10 @@ internal sealed class ServeProcessTests
         using ServeProcess serve = new(directory, ["--listen-client-urls", endpoint, "--auto-tls", "--data-dir", data]);
         await serve.WaitUntilReadyAsync();
         string[] loom = NodeProgram.Command(NodeProgram.Today);
-        Interop.Run(loom[0], [.. loom[1..], "backup", backup, "--endpoints", endpoint, "--insecure-skip-tls-verify"]);
+        Interop.Run(
+            loom[0],
+            [.. loom[1..], "backup", "save", backup, "--endpoints", endpoint, "--insecure-skip-tls-verify"]
+        );
         Interop.Run(loom[0], [.. loom[1..], "restore", backup, "--data-dir", restored]);
         const UnixFileMode others =
             UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;

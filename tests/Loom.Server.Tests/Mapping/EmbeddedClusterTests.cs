@@ -76,7 +76,7 @@ internal sealed class EmbeddedClusterTests
         Assert.That(await members[0].LoomAsync("jobs", "list"), Does.Contain(job));
 
         string file = Path.Combine(members[1].Folder, "backup");
-        await members[1].LoomAsync("backup", file);
+        await members[1].LoomAsync("backup", "save", file);
         Assert.That((await CommandRun.OfAsync("verify", file)).Code, Is.Zero);
     }
 

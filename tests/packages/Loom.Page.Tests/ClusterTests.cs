@@ -36,13 +36,21 @@ internal sealed class ClusterTests : BrowserTest
         await fleet["west1"].Leases.GrantAsync(TimeSpan.FromHours(1), id: 0xabc);
         await fleet.SettleAsync("east1");
         await fleet.StopAsync("south1");
-        await Expect(View.Locator("h1")).ToHaveTextAsync("The loss of one more voter can stop all writes.");
+        await Expect(View.Locator("h1")).ToHaveTextAsync("No member in south answers.");
         await Expect(Rows("Members in south")).ToContainTextAsync("down");
-        await Expect(View.Locator(".verdict")).ToContainTextAsync("No member in south answers.");
+        await Expect(View.Locator(".verdict.warn"))
+            .ToContainTextAsync("The loss of one more voter can stop all writes.");
         await Expect(View.Locator(".map .link.bad")).ToHaveCountAsync(2);
 
         await fleet.StopAsync("west1");
-        await Expect(View.Locator("h1")).ToContainTextAsync("No quorum");
+
+        // The same picture as on a member that is cut off from a cluster that works.
+        await Expect(View.Locator("h1")).ToHaveTextAsync("east1 hears no other member. They may be working.");
+        await Expect(View.Locator(".verdict")).ToContainTextAsync("No quorum");
+        await Expect(View.Locator(".verdict")).Not.ToContainTextAsync("loom recover");
+        await Expect(Rows("Members in south")).ToContainTextAsync("unknown");
+        await Expect(View.Locator(".map .link.plain")).ToHaveTextAsync("unknown");
+        await Expect(Link("west1")).ToHaveAttributeAsync("href", fleet.Url("west1"));
         await Tab.ReloadAsync();
         await Link("Leases").ClickAsync();
         await Expect(Rows("Leases")).ToContainTextAsync("abc");

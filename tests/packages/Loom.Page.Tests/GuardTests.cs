@@ -73,6 +73,28 @@ internal sealed class GuardTests : BrowserTest
         await Wait.UntilAsync(async () => await calls.StatusAsync("stream") == HttpStatusCode.OK);
     }
 
+    [Test]
+    public async Task No_user_takes_the_streams_of_root()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await fleet.AddUsersAsync("east1");
+        using Calls calls = new(fleet.Url("east1"));
+        List<StreamReader> streams = [];
+        foreach (string user in (string[])["u1", "u2", "u3", "u4", "u5"])
+        {
+            await fleet["east1"].Auth.AddUserAsync(user, Fleet.Password);
+            await calls.LogInAsync(user);
+            streams.AddRange(
+                await Task.WhenAll(Enumerable.Range(0, user == "u5" ? 0 : 20).Select(_ => calls.StreamAsync()))
+            );
+            Assert.That(await calls.StatusAsync("stream"), Is.EqualTo(HttpStatusCode.TooManyRequests), user);
+        }
+
+        await calls.LogInAsync("root");
+        Assert.That(await calls.StatusAsync("stream"), Is.EqualTo(HttpStatusCode.OK));
+        streams.ForEach(stream => stream.Dispose());
+    }
+
     private async Task CheckGuardAsync(string page)
     {
         string Under(string host) => page.Replace("127.0.0.1", host, StringComparison.Ordinal);

@@ -5,7 +5,7 @@
 import { h, patch, note } from "./dom.js";
 import { clock } from "./format.js";
 import { call, listen, session } from "./api.js";
-import { cluster, take, forget } from "./cluster.js";
+import { cluster, take, forget, otherPages } from "./cluster.js";
 
 const FILES = new Map([
   ["overview", "overview"],
@@ -99,11 +99,8 @@ function onFrame(frame) {
 }
 
 function showGone(why) {
-  const { self, members = [], time } = cluster.now ?? {};
-  const others = members.flatMap(({ id, name, clientUrls }) => {
-    const url = clientUrls.find((url) => /^https?:\/\//.test(url));
-    return id !== self?.id && url ? [" ", h("a", { href: `${url.replace(/\/$/, "")}/loom` }, name)] : [];
-  });
+  const { self, time } = cluster.now ?? {};
+  const others = otherPages();
   document.body.classList.toggle("stale", why != null);
   patch(
     element("gone"),
@@ -187,8 +184,8 @@ element("pause").onclick = ({ target }) => {
 addEventListener("hashchange", () => open(true));
 document.addEventListener("visibilitychange", () => !document.hidden && !stream && !loggingIn && connect());
 
-// A hidden tab gives up its stream: a browser has six connections for a host. It still uses its token, because a
-// new login needs a quorum.
+// A hidden tab gives up its stream: a browser has six connections for a host. It still uses its token, so that
+// the token does not expire.
 setInterval(() => {
   if (!document.hidden || loggingIn) return;
   disconnect();

@@ -1,7 +1,15 @@
 // Turns the frames of the stream into what the views show. Members send counts that only grow; rates are differences.
+import { h } from "./dom.js";
 
 const KEPT_MILLISECONDS = 300_000;
-const WHEN_WELL = " With all members well: ";
+const STATES = {
+  Up: ["up", "good"],
+  Behind: ["behind", "warn"],
+  Silent: ["silent", "warn"],
+  CutOff: ["cut off", "warn"],
+  Trouble: ["in trouble", "bad"],
+  Unheard: ["down", "bad"],
+};
 
 /** now: the newest picture, or null. past: one point a second for the charts. */
 export const cluster = { now: null, past: [] };
@@ -18,7 +26,7 @@ export function take(frame) {
     member.name ||= member.id;
     member.datacenter ||= "unknown";
     member.leads = member === leader;
-    [member.state, member.tone] = stateOf(member, members);
+    [member.state, member.tone] = stateOf(member, leader);
     member.load = loadOf(member.pulse, before.get(member.id));
     member.rtt = leader && !member.leads ? roundTrip([leader], [member]) : null;
     member.lag = lagOf(member, leader);
@@ -46,17 +54,15 @@ export function roundTrip(one, other) {
   return known.length ? Math.min(...known) : null;
 }
 
-function stateOf(member, members) {
-  if (member.pulse?.trouble) return ["in trouble", "bad"];
-  if (member.pulse?.copied != null) return [`copying ${Math.round(100 * member.pulse.copied)} %`, "warn"];
-  if (member.pulse) return member.missing ? ["behind", "warn"] : ["up", "good"];
-  if (member.connected) return member.problem ? ["silent", "warn"] : ["up", "good"];
-  return members.some((other) => other.pulse?.peers[member.id]) ? ["cut off", "warn"] : ["down", "bad"];
+/** Without a leader, this page's member cannot tell a dead member from its own broken network. */
+function stateOf({ condition, pulse }, leader) {
+  if (condition === "Unheard" && !leader) return ["unknown", "plain"];
+  if (condition === "Behind" && pulse?.copied != null) return [`copying ${Math.round(100 * pulse.copied)} %`, "warn"];
+  return STATES[condition];
 }
 
 function toneOf(members) {
-  if (members.every((member) => member.tone === "bad")) return "bad";
-  return members.every((member) => member.tone === "good") ? "good" : "warn";
+  return members.every((member) => member.tone === members[0].tone) ? members[0].tone : "warn";
 }
 
 /** Entries that the leader has committed and the member lacks, or that the member has still to apply. */
@@ -99,20 +105,17 @@ function figures(all) {
 
 const brief = ({ writes, p99 }) => ({ writes, p99 });
 
-function verdictOf({ placement, leader, members, alarms, problem }) {
-  const [now, whenWell] = (problem || placement || "The cluster has not formed yet.").split(WHEN_WELL);
-  const sentences = now.split(/(?<=\.) (?=\S)/);
+function verdictOf({ condition, headline, canLoseVoters, placement, problem }) {
+  const tone = { Ok: canLoseVoters > 0 ? "good" : "plain", Degraded: "warn", NoQuorum: "bad" }[condition];
+  return { tone, headline, details: problem ?? (condition === "Ok" ? "" : placement) };
+}
 
-  // What can be lost comes first. The member's text names the missing voters before it.
-  const first = Math.max(
-    0,
-    sentences.findIndex((text) => /^(You can|The loss of|No )/.test(text)),
-  );
-  const [headline] = sentences.splice(first, 1);
-  const isWell = !whenWell && !alarms.length && members.every((member) => member.tone === "good");
-  const tone = !leader || problem ? "bad" : !isWell ? "warn" : headline.startsWith("You can lose") ? "good" : "plain";
-  const isDown = (name) => members.every((member) => member.datacenter !== name || member.state === "down");
-  const lost = [...new Set(members.map(({ datacenter }) => datacenter))].filter(isDown);
-  sentences.unshift(...lost.map((name) => `No member in ${name} answers.`));
-  return { tone, headline, details: sentences.join(" "), whenWell };
+/** The pages of the other members. A page with TLS offers none without it, because the user would log in there. */
+export function otherPages() {
+  const { self, members = [] } = cluster.now ?? {};
+  const allowed = location.protocol === "https:" ? /^https:\/\// : /^https?:\/\//;
+  return members.flatMap(({ id, name, clientUrls }) => {
+    const url = clientUrls.find((url) => allowed.test(url));
+    return id !== self?.id && url ? [" ", h("a", { href: `${url.replace(/\/$/, "")}/loom` }, name)] : [];
+  });
 }

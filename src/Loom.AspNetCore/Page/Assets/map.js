@@ -22,8 +22,8 @@ export function map({ datacenters, leader, self }) {
   const links = places
     .flatMap((one, i) => places.slice(i + 1).map((other) => [one, other]))
     .filter((ends) => n <= ALL_LINKS_UP_TO || ends.some(({ name }) => name === hub))
-    .map(([one, other]) => ({ one, other, rtt: roundTrip(one.members, other.members) }));
-  const words = links.map(({ one, other, rtt }) => `${one.name} to ${other.name}: ${linkText(rtt)}.`);
+    .map(([one, other]) => ({ one, other, ...measure(one.members, other.members) }));
+  const words = links.map(({ one, other, text }) => `${one.name} to ${other.name}: ${text}.`);
   return h(
     "svg.map",
     { viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": ["Map of the datacenters.", ...words].join(" ") },
@@ -44,18 +44,25 @@ function place(n, width, height) {
   return xs.map((x, i) => [x, ys[i]]);
 }
 
-const linkText = (rtt) => (rtt == null ? "no link" : millis(rtt));
+/** Only a member at one of its ends knows whether a link works. */
+function measure(one, other) {
+  const rtt = roundTrip(one, other);
+  if (rtt != null) return { text: millis(rtt), tone: "" };
+  const isKnown = [...one, ...other].some(({ pulse }) => pulse);
+  return isKnown ? { text: "no link", tone: ".bad" } : { text: "unknown", tone: ".plain" };
+}
+
 const cut = (text, most) => (text.length > most ? text.slice(0, most - 1) + "…" : text);
 
-function link({ one, other, rtt }, _, links) {
+function link({ one, other, text, tone }, _, links) {
   // The two diagonals of four datacenters cross in the middle.
   const along = links.length === 6 && (Math.abs(one.x - other.x) < 1 || Math.abs(one.y - other.y) < 1) ? 0.36 : 0.5;
   const [x, y] = [one.x + (other.x - one.x) * along, one.y + (other.y - one.y) * along];
   return h(
-    rtt == null ? "g.link.bad" : "g.link",
+    `g.link${tone}`,
     h("line", { x1: one.x, y1: one.y, x2: other.x, y2: other.y }),
     h("rect", { x: x - 34, y: y - 12, width: 68, height: 24, rx: 12 }),
-    h("text", { x, y: y + 4.5, "text-anchor": "middle" }, linkText(rtt)),
+    h("text", { x, y: y + 4.5, "text-anchor": "middle" }, text),
   );
 }
 

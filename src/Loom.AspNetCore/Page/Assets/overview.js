@@ -1,7 +1,7 @@
 // The first view: is it well, what can be lost, who leads, how busy, how slow, how full, and what happened.
 import { h, card, badge, note, table, route } from "./dom.js";
 import { count, rate, millis, size, plural, clock } from "./format.js";
-import { cluster } from "./cluster.js";
+import { cluster, otherPages } from "./cluster.js";
 import { call } from "./api.js";
 import { map } from "./map.js";
 import { chart } from "./chart.js";
@@ -45,7 +45,7 @@ export const overview = () => ({
 export const stateBadge = (member) => badge(member.tone, member.state);
 export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);
 
-function verdict({ verdict: { tone, headline, details, whenWell }, members, alarms, leader }) {
+function verdict({ verdict: { tone, headline, details }, members, alarms, leader }) {
   const nameOf = (id) => members.find((member) => member.id === id)?.name;
   const autopilot = leader?.pulse?.autopilot;
   const findings = [
@@ -65,9 +65,11 @@ function verdict({ verdict: { tone, headline, details, whenWell }, members, alar
     h(
       "div",
       h("h1", headline),
-      h("p", details, whenWell && ` With all members well: ${whenWell}`),
+      details ? h("p", details) : null,
+      !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
       tone !== "good" && autopilot && !autopilot.startsWith("Nothing to do") ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
+      members.flatMap(({ name, warnings }) => warnings.map((text) => note("warn", `${name}: ${text}`))),
     ),
   );
 }
@@ -89,7 +91,7 @@ function tiles({ members, leader, term, load, size: used, quota, keys, revision,
       unwell.map(([state, some]) => `${some.length} ${state}`).join(", ") ||
         `in ${plural(datacenters.length, "datacenter")}`,
     ),
-    tile("Leader", leader?.name ?? "none", leader ? `in ${leader.datacenter}, term ${term}` : `term ${term}`),
+    tile("Leader", leader?.name ?? "unknown", leader ? `in ${leader.datacenter}, term ${term}` : `term ${term}`),
     tile("Writes a second", rate(load?.writes), load?.failed ? `${rate(load.failed)} a second fail` : "none fail"),
     tile("Commit latency", millis(load?.median), load?.p99 ? `median; p99 ${millis(load.p99)}` : "no writes now"),
     tile("Keys", count(keys), `revision ${count(revision)}`),

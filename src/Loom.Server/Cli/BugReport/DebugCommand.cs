@@ -25,7 +25,10 @@ internal static class DebugCommand
         };
         Option<bool> force = new("--force") { Description = "replace the file if it exists" };
         Option<string> wait = DoctorCommand.WaitOption(UsualWait);
-        Command collect = new("collect", "Write one archive for a bug report, without keys, values or secrets")
+        Command collect = new(
+            "collect",
+            "Write one archive for a bug report, without keys, values or secrets; exit code 9 if no member gave facts"
+        )
         {
             directories,
             file,
@@ -41,25 +44,31 @@ internal static class DebugCommand
             string[] stopped = [.. (parsed.GetValue(directories) ?? []).Select(Existing).Distinct()];
             RequireFree(path, parsed.GetValue(force), stopped);
             ReportArchive archive = new(now);
-            await FillAsync(archive, session, stopped, DoctorCommand.ReadWait(parsed.GetValue(wait)!))
+            bool hasMembers = await FillAsync(archive, session, stopped, DoctorCommand.ReadWait(parsed.GetValue(wait)!))
                 .ConfigureAwait(false);
             return await LocalFiles
                 .RunAsync(() =>
                 {
                     archive.Save(path, parsed.GetValue(force));
                     Tell(session.Data, path, archive);
-                    return ExitCode.Ok;
+                    return hasMembers ? ExitCode.Ok : ExitCode.Unhealthy;
                 })
                 .ConfigureAwait(false);
         });
         return new Command("debug", "Gather what a bug report needs") { collect };
     }
 
-    private static async Task FillAsync(ReportArchive archive, CommandSession session, string[] stopped, TimeSpan wait)
+    /// <summary>False: no member gave anything.</summary>
+    private static async Task<bool> FillAsync(
+        ReportArchive archive,
+        CommandSession session,
+        string[] stopped,
+        TimeSpan wait
+    )
     {
         if (stopped.Length == 0)
         {
-            await OnlineReport.AddAsync(archive, session, wait).ConfigureAwait(false);
+            return await OnlineReport.AddAsync(archive, session, wait).ConfigureAwait(false);
         }
 
         foreach (string directory in stopped)
@@ -69,6 +78,8 @@ internal static class DebugCommand
                 .WaitAsync(session.CancellationToken)
                 .ConfigureAwait(false);
         }
+
+        return true;
     }
 
     private static string Existing(string directory) =>

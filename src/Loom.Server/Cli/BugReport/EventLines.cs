@@ -34,7 +34,7 @@ internal static class EventLines
                 or 3413
                 or 3451
                 or (>= 3501 and <= 3506)
-                or (>= 4001 and <= 4003)
+                or (>= 4001 and <= 4005)
                 or 5002;
 
     /// <summary>A member that is started with another cluster token than its directory has quotes both.</summary>

@@ -10,8 +10,9 @@ namespace Loom.Server.Cli.BugReport;
 /// <summary>What a running cluster says of itself. It needs no quorum.</summary>
 internal static class OnlineReport
 {
+    /// <returns>False: the archive has only the report of the doctor, which says why.</returns>
     /// <exception cref="CommandException">No endpoint answers, or the caller is refused.</exception>
-    public static async Task AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
+    public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
     {
         using Consultation consultation = new(session, wait);
         Observations seen = await consultation.ObserveAsync().ConfigureAwait(false);
@@ -33,7 +34,7 @@ internal static class OnlineReport
                 "everything about the members",
                 "no endpoint could gather it (see doctor.txt). Stop the members, and run: loom debug collect DIR"
             );
-            return;
+            return false;
         }
 
         CollectResponse? records = await RecordsAsync(archive, consultation).ConfigureAwait(false);
@@ -41,6 +42,8 @@ internal static class OnlineReport
         {
             Add(archive, member, records);
         }
+
+        return true;
     }
 
     private static async Task<CollectResponse?> RecordsAsync(ReportArchive archive, Consultation consultation)

@@ -1,3 +1,5 @@
+using Loom.Server.Errors;
+
 namespace Loom.Server.Cli.Contexts;
 
 /// <summary>
@@ -20,6 +22,15 @@ internal sealed record Connection
 
     public string? Password { get; init; }
 
+    /// <summary>It holds a password, by itself or behind the user's name.</summary>
+    private bool HasPassword => Password is not null || User?.Contains(':', StringComparison.Ordinal) == true;
+
+    private IEnumerable<string> Urls =>
+        (Endpoints ?? "")
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(one => NodeClient.Address(one, (Cacert ?? Cert) is not null || InsecureSkipTlsVerify == true))
+            .Select(url => url.TrimEnd('/'));
+
     /// <summary>This source, with a weaker one where it is silent.</summary>
     public Connection Over(Connection weaker) =>
         new()
@@ -33,13 +44,27 @@ internal sealed record Connection
             Password = Password ?? weaker.Password,
         };
 
-    /// <summary>As <see cref="Over"/>, but a context's password belongs to its user, and its key to its certificate.</summary>
-    public Connection OverContext(Connection context) =>
-        Over(
+    /// <summary>
+    /// As <see cref="Over"/>, but a context's key belongs to its certificate. Its password belongs to its user, and to
+    /// its endpoints with their schemes.
+    /// </summary>
+    /// <exception cref="CommandException">The context's password would go to another endpoint.</exception>
+    public Connection OverContext(Connection context)
+    {
+        Connection all = Over(
             context with
             {
                 Password = User is null || User == context.User ? context.Password : null,
                 Key = Cert is null ? context.Key : null,
             }
         );
+        string? foreign = all.Urls.Except(context.Urls, StringComparer.OrdinalIgnoreCase).FirstOrDefault();
+        return foreign is not null && all.HasPassword && !HasPassword
+            ? throw new CommandException(
+                ExitCode.Usage,
+                $"{foreign} is no endpoint of the context, so the context's password was not sent there",
+                "give the password with --password, or leave the context out (--context, LOOM_CONTEXT)"
+            )
+            : all;
+    }
 }

@@ -25,9 +25,8 @@ internal static class ContextChoice
         if (Named(flags, flag, environment) is { } name)
         {
             // Variables may be left over from work with another cluster. Only the password may stay out of the file.
-            Connection named = flags.OverContext(new ContextFile(environment).Read().Find(name));
-            bool lacksPassword = named.User is { } user && !user.Contains(':', StringComparison.Ordinal);
-            return (lacksPassword ? named.Over(new() { Password = Text(environment["LOOM_PASSWORD"]) }) : named, name);
+            Connection context = WithPassword(new ContextFile(environment).Read().Find(name), environment);
+            return (WithPassword(flags.OverContext(context), environment), name);
         }
 
         Connection given = flags.Over(variables);
@@ -38,6 +37,11 @@ internal static class ContextChoice
 
     /// <summary>Null for an empty text, too.</summary>
     public static string? Text(object? value) => value is string { Length: > 0 } text ? text : null;
+
+    private static Connection WithPassword(Connection connection, IDictionary environment) =>
+        connection.User is { } user && !user.Contains(':', StringComparison.Ordinal)
+            ? connection.Over(new() { Password = Text(environment["LOOM_PASSWORD"]) })
+            : connection;
 
     private static string? Named(Connection flags, string? flag, IDictionary environment)
     {

@@ -29,9 +29,23 @@ internal static class Checks
 
     public static readonly Check NoQuorum = Add(
         "no-quorum",
-        "The cluster has no quorum",
-        "Too few voters run and reach each other. Writes and linearizable reads fail.",
-        "Start the voters that are down, or repair their connections. If they are lost for good, stop the others and run: loom recover DIR."
+        "The examined members have no quorum",
+        "Too few of them vote and reach each other, so their writes and linearizable reads fail. Members that were not examined may be working.",
+        "Look on the machines of the other voters. Start those that have stopped, or repair their connections. If most voters are lost for good, follow docs/operate/lost-majority.md."
+    );
+
+    public static readonly Check MemberUnknown = Add(
+        "member-unknown",
+        "Nothing is known of a member",
+        "No examined member hears it, and the examined members have no quorum. They may be the ones that are cut off.",
+        "Run the doctor on the member's own machine, or add its address to --endpoints. Do not remove or replace it before you know."
+    );
+
+    public static readonly Check MemberCutOff = Add(
+        "member-cut-off",
+        "A member has no quorum, and others have one",
+        "The cluster works. On this member, writes and linearizable reads fail, and local reads grow stale.",
+        "Send clients to the other members. Repair the connections of this member's peer port. It then catches up by itself."
     );
 
     public static readonly Check NoLeader = Add(
@@ -107,14 +121,14 @@ internal static class Checks
     public static readonly Check DiskFull = Add(
         "disk-full",
         "A disk is full",
-        "The member is below its limit of free space, or waits for space. Puts fail when too many voters are in this state.",
+        "The member is below its limit of free space, has no free inode, or waits for space. Puts fail when too many voters are in this state.",
         "Free space on the file system of the data directory, or enlarge it. The member then goes on by itself."
     );
 
     public static readonly Check DiskLow = Add(
         "disk-low",
         "A disk is nearly full",
-        "Less than 512 MiB are left above the member's limit, or less than one more copy of the data. A snapshot needs that copy.",
+        "Less than 512 MiB are left above the member's limit, or less than one more copy of the data. A snapshot needs that copy. Or fewer than 100 inodes are free.",
         "Free space on the file system of the data directory, or enlarge it."
     );
 
@@ -144,6 +158,13 @@ internal static class Checks
         "The data directory is not on a local disk",
         "The data is on a network file system, or in a container's own layer. The first may not honor locks and flushes. The second is erased with the container.",
         "Stop the member, move its data directory to a local disk or a block volume, and set --data-dir (LoomOptions.DataDirectory)."
+    );
+
+    public static readonly Check BackupFails = Add(
+        "backup-fails",
+        "The scheduled backups of a member fail",
+        "The last attempt failed, or has run for more than an hour. The older backups stay, and grow old.",
+        "Mend the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
     public static readonly Check QuotaReached = Add(

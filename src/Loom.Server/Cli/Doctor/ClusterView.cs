@@ -30,7 +30,11 @@ internal sealed class ClusterView
             [.. Members.Select(ForQuorums).OrderBy(member => member.Id)],
             []
         );
+        IsMinority = !FurtherLosses.CanCommit(Configuration, Ids(Down));
     }
+
+    /// <summary>Those that were heard are no quorum. So the members in <see cref="Down"/> may be working without them.</summary>
+    public bool IsMinority { get; }
 
     /// <summary>By datacenter and name.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; }

@@ -20,21 +20,26 @@ internal sealed class Consultation(CommandSession session, TimeSpan wait) : IDis
         .. session.Client.Endpoints.Distinct().Select(address => new Visit(session.Client.Only(address, wait))),
     ];
 
+    private Visit[] followed = [];
     private Visit? gatherer;
 
     /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is too old.</exception>
     public async Task<Observations> ObserveAsync()
     {
-        ClusterFacts? cluster = null;
-        await foreach (Task<Visit> greeting in Task.WhenEach(visits.Select(GreetAsync)).ConfigureAwait(false))
+        ClusterFacts? cluster = await GatherAsync(visits, null).ConfigureAwait(false);
+        if (cluster is not null && !HasLeader(cluster))
         {
-            Visit visit = await greeting.ConfigureAwait(false);
-            if (visit.Facts.State == EndpointState.Answers && Adds(visit, cluster))
-            {
-                ClusterFacts? more = await ExamineAsync(visit).ConfigureAwait(false);
-                gatherer ??= more is null ? null : visit;
-                cluster = cluster is null || more is null ? cluster ?? more : Join(cluster, more);
-            }
+            // These members may be the ones that are cut off. Only the others can say whether they work.
+            NodeClient asked = gatherer!.Client;
+            followed =
+            [
+                .. cluster
+                    .Members.Where(member => member.Facts is null)
+                    .SelectMany(member => member.ClientUrls)
+                    .Where(asked.MayFollow)
+                    .Select(url => new Visit(asked.Only(url, wait))),
+            ];
+            cluster = await GatherAsync(followed, cluster).ConfigureAwait(false);
         }
 
         return cluster is null && visits.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal is { } refusal
@@ -53,7 +58,7 @@ internal sealed class Consultation(CommandSession session, TimeSpan wait) : IDis
                 )
         );
 
-    public void Dispose() => Array.ForEach(visits, visit => visit.Client.Dispose());
+    public void Dispose() => Array.ForEach([.. visits, .. followed], visit => visit.Client.Dispose());
 
     /// <summary>The members of the first, and for those without facts what the second has.</summary>
     internal static ClusterFacts Join(ClusterFacts first, ClusterFacts second) =>
@@ -69,6 +74,30 @@ internal sealed class Consultation(CommandSession session, TimeSpan wait) : IDis
                 ),
             ],
         };
+
+    private async Task<ClusterFacts?> GatherAsync(Visit[] asked, ClusterFacts? cluster)
+    {
+        await foreach (Task<Visit> greeting in Task.WhenEach(asked.Select(GreetAsync)).ConfigureAwait(false))
+        {
+            Visit visit = await greeting.ConfigureAwait(false);
+            if (
+                visit.Facts.State == EndpointState.Answers
+                && Adds(visit, cluster)
+                && await ExamineAsync(visit).ConfigureAwait(false) is { } more
+            )
+            {
+                // A member with a leader knows who the members are now.
+                bool knowsMore = cluster is null || (HasLeader(more) && !HasLeader(cluster));
+                gatherer = knowsMore ? visit : gatherer;
+                cluster = knowsMore ? Join(more, cluster ?? more) : Join(cluster!, more);
+            }
+        }
+
+        return cluster;
+    }
+
+    private static bool HasLeader(ClusterFacts facts) =>
+        facts.Members.Any(one => one.Facts is { Status.HasLeader: true });
 
     private static bool Adds(Visit visit, ClusterFacts? known) =>
         known is null

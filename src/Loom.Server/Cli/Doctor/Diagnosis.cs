@@ -50,7 +50,7 @@ internal static class Diagnosis
             else if (endpoint.State == EndpointState.CannotLogIn && isBlind)
             {
                 yield return Checks.NoQuorum.Critical(
-                    $"The member at {endpoint.Address} has no quorum, and a login with a password needs one. A client certificate of root needs none."
+                    $"The member at {endpoint.Address} has no quorum, and cannot check a password yet. A client certificate of root needs no login."
                 );
             }
         }

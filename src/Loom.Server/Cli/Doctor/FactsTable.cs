@@ -28,7 +28,10 @@ internal static class FactsTable
     {
         if (member.Facts is not { } facts)
         {
-            string state = cluster.Down.Contains(member) ? "down" : "no answer";
+            string state =
+                !cluster.Down.Contains(member) ? "no answer"
+                : cluster.IsMinority ? "unknown"
+                : "down";
             return [member.Datacenter, member.Name, state, .. Enumerable.Repeat(Unknown, Headers.Length - 3)];
         }
 

@@ -14,10 +14,10 @@ internal static class MemberRules
         string[] down = [.. cluster.Down.Where(ClusterView.IsVoter).Select(member => member.Name)];
 
         // Members notice the loss of their quorum only after three election timeouts.
-        if (!FurtherLosses.CanCommit(cluster.Configuration, ClusterView.Ids(cluster.Down)) && down.Length > 0)
+        if (cluster.IsMinority && down.Length > 0)
         {
             yield return Checks.NoQuorum.Critical(
-                $"Without {Words.List(down)}, the voters that are left have no quorum."
+                $"No examined member hears {Words.List(down)}. They may be working. The voters that were heard have no quorum without them."
             );
         }
         else if (cluster.Examined.Count > 0 && !cluster.Examined.Any(one => one.Facts.Status.HasLeader))
@@ -42,6 +42,12 @@ internal static class MemberRules
             bool isCritical = isNextFatal && ClusterView.IsVoter(member);
             string seen =
                 $"{member.Name} ({member.Role} in {member.Datacenter}) answers no examined member. {Words.Sentence(member.Problem)}";
+            if (cluster.IsMinority)
+            {
+                yield return Checks.MemberUnknown.Warning(seen, member.Name);
+                continue;
+            }
+
             yield return Checks.MemberDown.CriticalIf(
                 isCritical,
                 isCritical && !cluster.Examined.All(one => one.Facts.Status.NoQuorum)
@@ -58,6 +64,15 @@ internal static class MemberRules
         if (status.Failure is { } failure)
         {
             yield return Checks.MemberFailed.Critical($"{one.Name} has failed: {Words.Sentence(failure)}", one.Name);
+        }
+
+        if (status.NoQuorum && cluster.Examined.FirstOrDefault(other => other.Facts.Status.HasLeader) is { } working)
+        {
+            yield return Checks.MemberCutOff.CriticalIf(
+                ClusterView.IsVoter(one.Member),
+                $"{one.Name} hears no leader with a quorum, and {working.Name} does.",
+                one.Name
+            );
         }
 
         if (status.DiffersAt > 0)

@@ -5,8 +5,6 @@ namespace Loom.Server.Cli.Doctor;
 /// <summary>A member's certificates, and ports that take any caller.</summary>
 internal static class SecurityRules
 {
-    private static readonly TimeSpan Notice = TimeSpan.FromDays(30);
-
     public static IEnumerable<Finding> Of(Examined one) =>
         CertificatesOf(one.Member).Select(certificate => Judge(one, certificate)).OfType<Finding>().Concat(Ports(one));
 
@@ -26,9 +24,6 @@ internal static class SecurityRules
         string file = certificate.File.Length > 0 ? $" in {certificate.File}" : "";
         string which = $"The {certificate.Use} of {one.Name} ({certificate.Subject}{file})";
         TimeSpan left = certificate.NotAfter - one.Facts.Time;
-
-        // A certificate that lives a day is renewed by a program, usually after two thirds of its life.
-        bool isLate = left < Notice && left < (certificate.NotAfter - certificate.NotBefore) / 4;
         return left < TimeSpan.Zero
                 ? Checks.CertificateInvalid.Critical(
                     $"{which} expired at {Words.Date(certificate.NotAfter)}.",
@@ -39,7 +34,7 @@ internal static class SecurityRules
                     $"{which} is not valid before {Words.Date(certificate.NotBefore)}.",
                     one.Name
                 )
-            : isLate
+            : certificate.IsDue(one.Facts.Time)
                 ? Checks.CertificateExpiring.Warning(
                     $"{which} expires in {Words.Time(left.TotalMilliseconds)}, at {Words.Date(certificate.NotAfter)}.",
                     one.Name

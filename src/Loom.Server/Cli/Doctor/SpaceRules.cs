@@ -2,10 +2,11 @@ using Loom.Shared;
 
 namespace Loom.Server.Cli.Doctor;
 
-/// <summary>Disks and the quota.</summary>
+/// <summary>Disks, backups and the quota.</summary>
 internal static class SpaceRules
 {
     private const long ComfortableBytes = 512L << 20;
+    private const long ComfortableInodes = 100;
     private const double SlowFlushMilliseconds = 50;
 
     /// <summary>The few flushes of a start say little, and all members of a test start at once.</summary>
@@ -34,7 +35,7 @@ internal static class SpaceRules
 
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
         cluster
-            .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one)])
+            .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one), Backups(one)])
             .Append(Quota(cluster))
             .OfType<Finding>();
 
@@ -53,12 +54,18 @@ internal static class SpaceRules
 
         string seen =
             $"{one.Name} has {Words.Size(disk.FreeBytes)} free in {disk.Directory}, and {Words.Size(status.SizeInUseBytes)} of data. Its limit is {Words.Size(disk.MinFreeBytes)} free.";
+        string inodes = $"{one.Name} has {disk.FreeInodes} free inodes in {disk.Directory}. Each new file needs one.";
         return disk.FreeBytes < disk.MinFreeBytes || status.OwnAlarms.Contains("LOWDISK")
                 ? Checks.DiskFull.Critical(seen, one.Name)
+            : disk.FreeInodes == 0 ? Checks.DiskFull.Critical(inodes, one.Name)
+            : disk.FreeInodes < ComfortableInodes ? Checks.DiskLow.Warning(inodes, one.Name)
             : disk.FreeBytes - disk.MinFreeBytes < Math.Max(ComfortableBytes, status.SizeInUseBytes)
                 ? Checks.DiskLow.Warning(seen, one.Name)
             : null;
     }
+
+    private static Finding? Backups(Examined one) =>
+        one.Facts.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name) : null;
 
     private static Finding? Kind(Examined one)
     {

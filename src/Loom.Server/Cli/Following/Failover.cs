@@ -15,6 +15,7 @@ internal sealed class Failover(NodeClient client) : IDisposable
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan QuickConnect = TimeSpan.FromSeconds(2);
 
     private GrpcChannel? channel;
     private int at;
@@ -146,7 +147,9 @@ internal sealed class Failover(NodeClient client) : IDisposable
         CancellationToken cancellationToken
     )
     {
-        channel ??= NodeClient.Open(Endpoint, client.Tls, pings: true);
+        // A command that has lost its member must find the next one before its lease ends.
+        bool hurries = wasAnswered && client.Endpoints.Count > 1 && limit > QuickConnect;
+        channel ??= NodeClient.Open(Endpoint, client.Tls, hurries ? QuickConnect : limit, pings: true);
         CallOptions Options() => new(deadline: DateTime.UtcNow + limit, cancellationToken: cancellationToken);
         CallInvoker invoker = await client.InvokerAsync(channel, Endpoint, Options()).ConfigureAwait(false);
         T answer = await attempt(invoker, Options()).ConfigureAwait(false);

@@ -49,14 +49,25 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
         return report;
     }
 
+    /// <summary>A missing parent is the sign of a share that is not mounted. Backups would lie on the local disk then.</summary>
     private void CreateFolder()
     {
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.BackupDirectory));
-        if (!Directory.Exists(folder))
+        if (Directory.Exists(folder))
         {
-            Posix.CreatePrivateDirectory(folder);
-            Posix.FlushDirectory(Path.GetDirectoryName(folder)!);
+            return;
         }
+
+        string parent = Path.GetDirectoryName(folder)!;
+        if (!Directory.Exists(parent))
+        {
+            throw new DirectoryNotFoundException(
+                $"The folder {parent} does not exist, and this member makes only the last part of the path. Mount it, or make it."
+            );
+        }
+
+        Posix.CreatePrivateDirectory(folder);
+        Posix.FlushDirectory(parent);
     }
 
     /// <summary>Ends the capture when it is read, so compaction does not wait for the test restore.</summary>

@@ -64,7 +64,7 @@ internal static class BackupSettings
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            return $"{fault.Message} Check the path and the permissions, or make a key with: loom backups key FILE.";
+            return $"{fault.Message} Check the path and the permissions, or make a key with: loom backup key FILE.";
         }
     }
 

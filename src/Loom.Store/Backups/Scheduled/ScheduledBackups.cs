@@ -18,6 +18,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
 
     // Longer than an election, or than members take that are started together.
     private static readonly TimeSpan QuorumPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan HangsAfter = TimeSpan.FromHours(1);
     private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(1);
 
     private readonly StoreReplica replica;
@@ -30,6 +31,10 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private readonly Task running;
     private long lastSuccess;
     private long failures;
+    private volatile string? failure;
+
+    // UTC ticks at which the attempt under way began; 0: there is none.
+    private long attemptBegan;
 
     private ScheduledBackups(StoreReplica replica)
     {
@@ -38,6 +43,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         times = BackupTimes.Parse(options.BackupSchedule)!;
         log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
         meter = CreateMeter();
+        replica.BackupProblem = Problem;
         CancellationToken stop = closing.Token;
         running = Task.Run(() => RunAsync(stop));
     }
@@ -55,18 +61,19 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         meter.Dispose();
     }
 
+    /// <summary>A folder that hangs gives no error, so an attempt that takes very long counts too.</summary>
+    private string? Problem() =>
+        failure
+        ?? (
+            Volatile.Read(ref attemptBegan) is > 0 and long began
+            && time.GetUtcNow().UtcTicks - began > HangsAfter.Ticks
+                ? $"The scheduled backup into {options.BackupDirectory} has run for more than an hour. Check that folder."
+                : null
+        );
+
     private Meter CreateMeter()
     {
-        Meter created = new(
-            new MeterOptions(StoreMetrics.MeterName)
-            {
-                Tags =
-                [
-                    new(StoreMetrics.MemberTag, options.Name),
-                    new(StoreMetrics.DirectoryTag, Path.GetFullPath(options.DataDirectory)),
-                ],
-            }
-        );
+        Meter created = new(StoreMetrics.MeterOf(options.Name, options.DataDirectory));
         _ = created.CreateObservableGauge(
             "loom.backup.last_success_timestamp",
             () => Volatile.Read(ref lastSuccess),
@@ -95,13 +102,17 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         {
             try
             {
+                Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
                 last ??= Recall(own);
+                Volatile.Write(ref attemptBegan, 0);
                 await WaitUntilDueAsync(last, stop).ConfigureAwait(false);
+                Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
                 last = await TakeAsync(own, stop).ConfigureAwait(false);
-                inRow = 0;
+                (inRow, failure) = (0, null);
             }
             catch (Exception fault) when (!stop.IsCancellationRequested)
             {
+                failure = $"The last scheduled backup into {options.BackupDirectory} failed. {fault.Message}";
                 TimeSpan pause = times.PauseAfter(++inRow, time.GetUtcNow());
                 log.LogError(
                     BackupEvents.BackupFailed,
@@ -195,7 +206,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             catch (LoomException fault) when (time.GetElapsedTime(since) >= patience)
             {
                 throw new IOException(
-                    $"This member cannot confirm that it has the newest writes. To save what it has, run loom backup. {fault.Message}",
+                    $"This member cannot confirm that it has the newest writes. To save what it has, run loom backup save. {fault.Message}",
                     fault
                 );
             }

@@ -4,16 +4,20 @@ using System.Text.Json;
 using Loom.Server.Errors;
 using Loom.Store;
 
-namespace Loom.Server.Cli;
+namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom backups</c>: the backups in a folder, and their keys. No command here calls a member.</summary>
-internal static class BackupsCommands
+/// <summary><c>loom backup</c>. Only <c>save</c> calls a member.</summary>
+internal static class BackupCommands
 {
+    public const string Name = "backup";
+
     public static Command Create(CommandLineOptions common) =>
-        new("backups", "List and test the backups in a folder, and make their keys")
+        new(Name, "Save, list, test and restore backups, and make their keys")
         {
+            SaveCommand.Create(common),
             List(common),
             Test(common),
+            RestoreCommand.Create(common),
             Key(common),
         };
 
@@ -34,17 +38,22 @@ internal static class BackupsCommands
 
     private static Command Test(CommandLineOptions common)
     {
-        Argument<string> path = new("path") { Description = "a backup, or a folder for its newest backup" };
+        Argument<string> path = new("path")
+        {
+            Description = "a backup, a folder for its newest backup, or - for standard input",
+        };
         Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails") { path };
         BackupKeyOption key = new(command);
         common.SetAction(command, async (parsed, session) =>
         {
+            string name = await LocalFiles.RunAsync(() => FileOf(NotEmpty(parsed, path))).ConfigureAwait(false);
+            using BackupInput input = await BackupInput.OpenAsync(name, session).ConfigureAwait(false);
             LoomBackupReport report = await LocalFiles
                 .RunAsync(() =>
-                    LoomBackup.TestRestore(FileOf(NotEmpty(parsed, path)), key.Load(parsed), session.CancellationToken)
+                    LoomBackup.TestRestore(input.Path, key.Load(parsed, session), session.CancellationToken)
                 )
                 .ConfigureAwait(false);
-            BackupText.Write(session.Data, report);
+            BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
             return ExitCode.Ok;
         });

@@ -1,0 +1,130 @@
+using System.Net;
+using System.Security.Cryptography;
+using Loom.Server.Errors;
+using Loom.Server.Etcd.Tokens;
+using Loom.Shared;
+using Loom.Store;
+
+namespace Loom.Server.Etcd;
+
+/// <summary>
+/// Gives a token for a password, to etcd's API and to the page. A login needs a quorum. Loom's own tools may fall back
+/// on a local login: this member checks the password against its own state, and only this process knows the token
+/// (decision 0059).
+/// </summary>
+internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedTokens? signed = null)
+{
+    /// <summary>With this metadata, a caller of Authenticate accepts a local token.</summary>
+    public const string AllowLocalHeader = "loom-allow-local-login";
+
+    private const string LocalPrefix = "local-";
+
+    // A member notices the loss of its quorum only after seconds, and a quorum with full disks commits no login at all.
+    private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(1);
+
+    // Use does not extend it.
+    private static readonly TimeSpan LocalTimeToLive = TimeSpan.FromMinutes(5);
+
+    private readonly SeldomLine line = new();
+    private readonly SignedTokens local = new(
+        TokenKey.Of("HS256", RandomNumberGenerator.GetBytes(32), null),
+        LocalTimeToLive
+    );
+
+    public static bool IsLocal(string token) => token.StartsWith(LocalPrefix, StringComparison.Ordinal);
+
+    /// <summary>Whose token it is. The store gives no rights to one that is not valid.</summary>
+    public LoomIdentity Read(string token) =>
+        (IsLocal(token) ? local.Read(token[LocalPrefix.Length..]) : signed?.Read(token)) ?? LoomIdentity.OfToken(token);
+
+    /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
+    public async Task<AuthToken> LogInAsync(LoomAuth auth, LoginRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return request.AllowsLocal
+                ? await WithFallbackAsync(auth, request, cancellationToken).ConfigureAwait(false)
+                : await WithQuorumAsync(auth, request, cancellationToken).ConfigureAwait(false);
+        }
+        catch (LoomException exception)
+            when (exception.Code is LoomErrorCode.AuthenticationFailed or LoomErrorCode.NoPasswordUser)
+        {
+            refused.Add(request.User, request.Peer);
+            throw;
+        }
+    }
+
+    private async Task<AuthToken> WithQuorumAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
+    {
+        if (signed is null)
+        {
+            return await auth.AuthenticateAsync(request.User, request.Password, request.Origin, token)
+                .ConfigureAwait(false);
+        }
+
+        signed.RequireIssuer();
+        AuthStatus right = await auth.CheckPasswordAsync(request.User, request.Password, request.Origin, token)
+            .ConfigureAwait(false);
+        return new AuthToken(right.Revision, signed.Issue(request.User, right.AuthRevision));
+    }
+
+    private async Task<AuthToken> WithFallbackAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
+    {
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
+        timeout.CancelAfter(QuorumTimeout);
+        try
+        {
+            return await WithQuorumAsync(auth, request, timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (!token.IsCancellationRequested && IsUnavailable(exception))
+        {
+            AuthStatus right = await auth.CheckPasswordLocallyAsync(
+                    request.User,
+                    request.Password,
+                    request.Origin,
+                    token
+                )
+                .ConfigureAwait(false);
+            if (line.TryTake())
+            {
+                log.LogWarning(
+                    NodeEvents.LocalLogin,
+                    "No quorum confirmed the login of {User} from {Peer} in time. This member checked the password against its own state",
+                    RefusedLogins.Plain(request.User),
+                    request.Peer
+                );
+            }
+
+            return new AuthToken(right.Revision, LocalPrefix + local.Issue(request.User, right.AuthRevision));
+        }
+    }
+
+    private static bool IsUnavailable(Exception exception) =>
+        exception
+            is OperationCanceledException
+                or OutcomeUnknownException
+                or LoomException
+                {
+                    Code: LoomErrorCode.NoQuorum
+                        or LoomErrorCode.LeaderChanged
+                        or LoomErrorCode.DeadlineExceeded
+                        or LoomErrorCode.NoSpace
+                };
+}
+
+/// <summary>One login. It is no record, so that no text of it shows the password.</summary>
+internal sealed class LoginRequest(string user, string password, IPAddress? address, string peer)
+{
+    public string User => user;
+
+    public string Password => password;
+
+    /// <summary>The caller, for the log.</summary>
+    public string Peer => peer;
+
+    /// <summary>Logins of different networks take turns.</summary>
+    public string Origin => address is null ? "" : UnfinishedHandshakes<object>.NetworkOf(address).ToString();
+
+    /// <summary>The caller accepts a token that counts only on this member.</summary>
+    public bool AllowsLocal { get; init; }
+}

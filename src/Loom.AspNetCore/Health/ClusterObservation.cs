@@ -1,0 +1,55 @@
+using Loom.Raft;
+
+namespace Loom.Server.Health;
+
+/// <summary>What is known of one member.</summary>
+internal enum MemberCondition
+{
+    /// <summary>It is heard, and has applied what was committed a moment ago.</summary>
+    Up,
+
+    Behind,
+
+    /// <summary>It is connected, and sends no figures.</summary>
+    Silent,
+
+    /// <summary>It runs, and lacks a connection that it needs.</summary>
+    CutOff,
+
+    /// <summary>It has failed, or waits for disk space.</summary>
+    Trouble,
+
+    /// <summary>No member that answers hears it. Without a quorum this says nothing about the member itself.</summary>
+    Unheard,
+}
+
+/// <summary>What one member, or <c>loom status</c> through it, has seen of the cluster.</summary>
+internal sealed record ClusterObservation
+{
+    /// <summary>The name of the member whose view this is.</summary>
+    public required string Viewer { get; init; }
+
+    public required Raft.Configuration Configuration { get; init; }
+
+    /// <summary>For each member of the configuration.</summary>
+    public required IReadOnlyDictionary<MemberId, MemberCondition> Conditions { get; init; }
+
+    public bool IsFormed { get; init; } = true;
+
+    /// <summary>The viewer knows a leader that has a quorum.</summary>
+    public bool HasLeader { get; init; }
+
+    /// <summary>Voters that the leader cannot count on.</summary>
+    public IReadOnlyCollection<MemberId> MissingVoters { get; init; } = [];
+
+    public IReadOnlyCollection<CutLink> Cuts { get; init; } = [];
+
+    /// <summary>The kinds of the active alarms.</summary>
+    public IReadOnlyCollection<string> Alarms { get; init; } = [];
+
+    /// <summary>The members that have a warning, such as a certificate that expires soon.</summary>
+    public IReadOnlyCollection<MemberId> Warned { get; init; } = [];
+
+    /// <summary>What can be lost from here on, in words.</summary>
+    public string Placement { get; init; } = "";
+}

@@ -1,0 +1,74 @@
+using System.CommandLine;
+using Loom.Server.Errors;
+using Loom.Shared;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary><c>loom backup save FILE</c>: a member's state into a file, which is verified before it gets its name.</summary>
+internal static class SaveCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> file = new("file") { Description = "the file to write, or - for standard output" };
+        Option<bool> force = new("--force") { Description = "replace FILE if it exists" };
+        Command command = new(
+            "save",
+            "Write the state of a member to a file, online; it is verified before it gets its name"
+        )
+        {
+            file,
+            force,
+        };
+        BackupKeyOption key = new(command, "encrypt the backup with the newest key of this file");
+        common.SetAction(command, async (parsed, session) =>
+        {
+            string path = parsed.GetValue(file)!;
+            LoomBackupKeys? keys = await LocalFiles.RunAsync(() => key.Load(parsed, session)).ConfigureAwait(false);
+            await using SnapshotSource source = new(session);
+            if (path == "-" || NativeCalls.IsStandardOutput(path))
+            {
+                await LocalFiles.RunAsync(() => PipeAsync(source, keys, session)).ConfigureAwait(false);
+                return ExitCode.Ok;
+            }
+
+            LoomBackupReport report = await LocalFiles
+                .RunAsync(() =>
+                    LoomBackup.SaveAsync(source, path, keys, parsed.GetValue(force), session.CancellationToken)
+                )
+                .ConfigureAwait(false);
+            session.Progress.Clear();
+            BackupText.Write(session.Data, report);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static async Task<LoomBackupReport> PipeAsync(Stream source, LoomBackupKeys? keys, CommandSession session)
+    {
+        if (session.Context.IsTerminal)
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                "a backup is not written to a terminal",
+                "name a file, or send standard output to another program"
+            );
+        }
+
+        await using Stream output = session.Context.OpenBinaryOutput();
+        LoomBackupReport report = await LoomBackup
+            .CopyAsync(source, output, keys, session.CancellationToken)
+            .ConfigureAwait(false);
+        if (session.Context.IsOutputClosed())
+        {
+            throw new CommandException(
+                ExitCode.Failure,
+                "the program that read the backup has ended, so it may lack a part",
+                "see why that program ended, and save the backup again"
+            );
+        }
+
+        session.Note($"note: wrote revision {report.Revision} with {report.Keys} keys, hash {report.Hash}");
+        return report;
+    }
+}
