@@ -501,7 +501,7 @@ internal sealed class LoomAuthTests
         store.Replica.Machine.Condemn();
         await ann.Auth.RequireUserAsync();
         await RefusedAsync(
-            () => NothingAsync(store.As(LoomIdentity.Anonymous).Auth.RequireUserAsync()),
+            () => store.As(LoomIdentity.Anonymous).Auth.RequireUserAsync(),
             LoomErrorCode.AuthenticationRequired
         );
         await RefusedAsync(() => ann.GetAsync(B("a/1"), ReadConsistency.Local), LoomErrorCode.Corruption);
