@@ -180,6 +180,14 @@ internal static class Program
                 (minutes, o, r, token) => SoakRun.RunAsync(minutes, r, Output(o, "soak"), commandLine, token)
             ),
             Simple(
+                "commit",
+                "a transaction of one protected read and one write against UpdateAsync",
+                output,
+                root,
+                new Option<int>("--rounds") { DefaultValueFactory = _ => 60 },
+                (rounds, o, r, token) => CommitRun.RunAsync(rounds, r, Output(o, "commit"), commandLine, token)
+            ),
+            Simple(
                 "local",
                 "local get in process, one thread",
                 output,

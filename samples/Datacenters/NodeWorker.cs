@@ -31,6 +31,6 @@ internal sealed class NodeWorker(Provisioning provisioning, HttpClient cloud, IC
         }
 
         // The job ends in the transaction that counts its node. So each node is counted exactly once.
-        await job.CompleteAsync(t => provisioning.AddReadyNode(t, node.Cluster), cancellationToken);
+        await job.CompleteAsync(t => provisioning.AddReadyNodeAsync(t, node.Cluster), cancellationToken);
     }
 }

@@ -41,10 +41,11 @@ internal sealed class Provisioning(ILoomStore store)
     }
 
     /// <summary>Counts a node as ready. With the last node, the lifetime of the cluster begins.</summary>
-    public void AddReadyNode(TransactionBuilder t, string name)
+    public async Task AddReadyNodeAsync(TransactionBuilder t, string name)
     {
-        Cluster? cluster = null;
-        t.Update(Clusters, name, old => cluster = old! with { ReadyNodes = old.ReadyNodes + 1 });
+        Cluster old = (await t.GetAsync(Clusters, name))!;
+        Cluster cluster = old with { ReadyNodes = old.ReadyNodes + 1 };
+        t.Put(Clusters, name, cluster);
         if (cluster is { IsReady: true, Request.Lifetime: { } lifetime })
         {
             Expiries.Enqueue(t, name, new JobOptions { Delay = lifetime });

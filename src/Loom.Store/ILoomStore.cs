@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel;
 
 namespace Loom.Store;
 
@@ -51,10 +52,18 @@ public interface ILoomStore : IAsyncDisposable
     /// <summary>
     /// Builds and runs a transaction: <c>t => t.When(Version(key) == 3).Put(key, v2).Otherwise().Get(key)</c>.
     /// </summary>
+    /// <remarks>The function runs once, and what it reads is not protected. <c>CommitAsync</c> protects reads.</remarks>
     ValueTask<TransactionResult> TransactAsync(
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
     );
+
+    /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>
+    [Obsolete(TransactionBuilder.NotAsync, error: true), EditorBrowsable(EditorBrowsableState.Never)]
+    ValueTask<TransactionResult> TransactAsync(
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException(TransactionBuilder.NotAsync);
 
     /// <summary>Reads this replica, now. Synchronous; a cold record costs a disk read.</summary>
     KeyValue? Get(ReadOnlyMemory<byte> key);

@@ -5,10 +5,12 @@ using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.Rules;
 using Loom.Store.State;
+using Loom.Store.Transactions;
 
 namespace Loom.Store;
 
-// Reads of the local replica, after a wait for what the consistency promises.
+// Reads of the local replica, after a wait for what the consistency promises. Inside the function of a transaction,
+// they go through that transaction and wait for nothing: its commit finds a stale read out (X2).
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
@@ -17,7 +19,7 @@ public sealed partial class LoomStore
         CallerAccess caller = AccessForGet(key);
 
         // To judge a caller, the revision of what was read must be known: a range tells it.
-        return caller.Trusts ? caller.Replica.Reads.Get(key)
+        return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
             : Range(new RangeQuery(KeyRange.Single(key))).Pairs is [{ } pair] ? pair
             : null;
     }
@@ -28,7 +30,7 @@ public sealed partial class LoomStore
         ArgumentNullException.ThrowIfNull(value);
         CallerAccess caller = AccessForGet(key);
         modRevision = 0;
-        if (caller.Trusts)
+        if (caller.Trusts && TransactionReads.Current is null)
         {
             modRevision = caller.Replica.Reads.CopyValue(key.Span, value);
         }
@@ -48,6 +50,11 @@ public sealed partial class LoomStore
         CancellationToken cancellationToken = default
     )
     {
+        if (TransactionReads.Current is { } transaction)
+        {
+            return transaction.Get(this, key);
+        }
+
         await Access.WaitAsync(consistency, cancellationToken).ConfigureAwait(false);
         return Get(key);
     }
@@ -58,6 +65,11 @@ public sealed partial class LoomStore
         ArgumentNullException.ThrowIfNull(query);
         Access.ThrowIfClosed();
         ThrowIf(RequestChecks.Check(query));
+        if (TransactionReads.Current is { } transaction)
+        {
+            return transaction.Range(this, query);
+        }
+
         return Read(
             query,
             static (access, auth, query) => access.RequireRead(auth, query.Range),
@@ -78,6 +90,11 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(query);
         ThrowIf(RequestChecks.Check(query));
+        if (TransactionReads.Current is { } transaction)
+        {
+            return transaction.Range(this, query);
+        }
+
         await Access.WaitAsync(consistency, cancellationToken).ConfigureAwait(false);
         return Range(query);
     }
@@ -87,7 +104,25 @@ public sealed partial class LoomStore
     {
         await Access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         Access.RequireUser();
-        return new Revision(Replica.Machine.Revision);
+        Revision now = new(Replica.Machine.Revision);
+        return TransactionReads.Current?.Pin(this, now) ?? now;
+    }
+
+    /// <summary>The reads of a read-only transaction, through the transaction whose function has made it.</summary>
+    private TransactionResult ReadThrough(TransactionReads reads, Transaction transaction)
+    {
+        if (transaction.Compares.Count > 0)
+        {
+            throw TransactionErrors.Unprotected("another transaction with conditions");
+        }
+
+        OperationResult[] results =
+        [
+            .. transaction.Success.Select(read => new RangeOperationResult(
+                reads.Range(this, ((RangeOperation)read).Query)
+            )),
+        ];
+        return new TransactionResult(reads.Pin(this, new Revision(Replica.Machine.Revision)), true, results);
     }
 
     /// <summary>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Access;
 using Loom.Store.Apply;
+using Loom.Store.Transactions;
 using Loom.Store.Watch;
 
 namespace Loom.Store;
@@ -20,6 +21,10 @@ public sealed partial class LoomStore
     {
         Access.ThrowIfClosed();
         WatchChecks.Check(query);
+        if (TransactionReads.Current is not null)
+        {
+            throw TransactionErrors.Unprotected("a watch");
+        }
 
         // What comes after the call belongs to it, whenever its reader begins to read.
         long now = Replica.Machine.Serving.Revision;

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
@@ -23,6 +24,7 @@ public sealed partial class LoomStore
     public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(put);
+        TransactionReads.ThrowIfInside(this);
         ProposalResult answer = await Access.ProposeAsync(new PutCommand(put), cancellationToken).ConfigureAwait(false);
         return answer.Result as PutResult
             ?? new PutResult(new Revision(answer.Outcome.Revision), null, Deduplicated: true);
@@ -35,6 +37,7 @@ public sealed partial class LoomStore
     )
     {
         ArgumentNullException.ThrowIfNull(delete);
+        TransactionReads.ThrowIfInside(this);
         ProposalResult answer = await Access
             .ProposeAsync(new DeleteCommand(delete), cancellationToken)
             .ConfigureAwait(false);
@@ -57,6 +60,11 @@ public sealed partial class LoomStore
         if (transaction.IsReadOnly)
         {
             ThrowIf(RequestChecks.CheckForm(transaction, Replica.Operations));
+            if (TransactionReads.Current is { } running)
+            {
+                return ReadThrough(running, transaction);
+            }
+
             await Access
                 .WaitAsync(readOnlyConsistency ?? ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);
@@ -71,6 +79,7 @@ public sealed partial class LoomStore
             );
         }
 
+        TransactionReads.ThrowIfInside(this);
         ProposalResult answer = await Access
             .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
             .ConfigureAwait(false);
@@ -94,4 +103,11 @@ public sealed partial class LoomStore
         build(builder);
         return TransactAsync(builder.Build(), null, cancellationToken);
     }
+
+    /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>
+    [Obsolete(TransactionBuilder.NotAsync, error: true), EditorBrowsable(EditorBrowsableState.Never)]
+    public ValueTask<TransactionResult> TransactAsync(
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException(TransactionBuilder.NotAsync);
 }

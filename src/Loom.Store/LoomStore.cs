@@ -74,6 +74,9 @@ public sealed partial class LoomStore : ILoomStore
     /// <summary>What all callers share.</summary>
     internal StoreReplica Replica => Access.Replica;
 
+    /// <summary>This is the store of another identity (<see cref="As"/>).</summary>
+    internal bool IsView => !Access.Trusts;
+
     private CallerAccess Access => Volatile.Read(ref access) ?? throw Faults.NotOpen();
 
     /// <inheritdoc/>
@@ -81,6 +84,16 @@ public sealed partial class LoomStore : ILoomStore
     {
         ArgumentNullException.ThrowIfNull(identity);
         return new LoomStore(Access.As(identity));
+    }
+
+    /// <summary>
+    /// The caller's name, with the auth revision that its rights have. While authentication is off, all callers have
+    /// the empty name. Null: this replica does not know the caller.
+    /// </summary>
+    internal (string Name, long Rights)? FindUser()
+    {
+        State.AuthState users = Access.Auth.State;
+        return (users.IsEnabled ? Access.NameIn(users) : "") is { } name ? (name, users.Revision) : null;
     }
 
     /// <summary>Gives its replica to a store that was made without one.</summary>

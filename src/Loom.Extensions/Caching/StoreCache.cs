@@ -20,6 +20,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     private readonly SharedLeases leases = new(store, prefix);
+    private readonly KeyWrites writes = new();
     private volatile bool wasRead;
 
     /// <summary>Marks the entries that this server has set.</summary>
@@ -84,7 +85,13 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
         if (!LocalRemoval.Takes(key))
         {
             long now = Now;
-            await WriteAsync(stored, new CacheEntry(EntryLifetime.Of(options, now), Writer, value), [], now, token)
+
+            // Encoded now: after a cancellation the caller may reuse its buffer, and the write goes on.
+            CacheEntry entry = new(EntryLifetime.Of(options, now), Writer, value);
+            (byte[] bytes, long end) = (entry.Encode(), entry.Lifetime.End);
+            await writes
+                .RunAsync(key, () => WriteAsync(stored, bytes, end, [], now, CancellationToken.None))
+                .WaitAsync(token)
                 .ConfigureAwait(false);
         }
     }
@@ -105,9 +112,26 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
     {
         byte[] stored = KeyOf(key);
         token.ThrowIfCancellationRequested();
-        if (!LocalRemoval.Takes(key))
+        if (LocalRemoval.Takes(key))
         {
-            await store.DeleteAsync(KeyRange.Single(stored), token).ConfigureAwait(false);
+            return;
+        }
+
+        bool wasSent = false;
+        async Task DeleteAsync()
+        {
+            wasSent = true;
+            await store.DeleteAsync(KeyRange.Single(stored), CancellationToken.None).ConfigureAwait(false);
+        }
+
+        try
+        {
+            await writes.RunAsync(key, DeleteAsync).WaitAsync(token).ConfigureAwait(false);
+        }
+        catch (LoomException) when (!wasSent)
+        {
+            // A later Set took the place of this removal, and failed. The old value must not stay.
+            await DeleteAsync().WaitAsync(token).ConfigureAwait(false);
         }
     }
 
@@ -161,32 +185,30 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
     }
 
     /// <summary>Writes only over the version that was read: a read must not undo another caller's Set or Remove.</summary>
-    private ValueTask ExtendAsync(Found found, CancellationToken token) =>
-        found.Entry.Lifetime.NeedsExtensionAt(found.At)
-            ? WriteAsync(
-                found.Pair.Key,
-                found.Entry with
-                {
-                    Lifetime = found.Entry.Lifetime.ExtendedAt(found.At),
-                },
-                [ModRevision(found.Pair.Key) == found.Pair.ModRevision],
-                found.At,
-                token
-            )
-            : ValueTask.CompletedTask;
+    private Task ExtendAsync(Found found, CancellationToken token)
+    {
+        if (!found.Entry.Lifetime.NeedsExtensionAt(found.At))
+        {
+            return Task.CompletedTask;
+        }
 
-    private async ValueTask WriteAsync(
+        CacheEntry entry = found.Entry with { Lifetime = found.Entry.Lifetime.ExtendedAt(found.At) };
+        Compare unchanged = ModRevision(found.Pair.Key) == found.Pair.ModRevision;
+        return WriteAsync(found.Pair.Key, entry.Encode(), entry.Lifetime.End, [unchanged], found.At, token);
+    }
+
+    private async Task WriteAsync(
         ReadOnlyMemory<byte> key,
-        CacheEntry entry,
+        byte[] value,
+        long end,
         Compare[] conditions,
         long now,
         CancellationToken token
     )
     {
-        byte[] value = entry.Encode();
         for (int tries = 1; ; tries++)
         {
-            long lease = await leases.TakeAsync(entry.Lifetime.End, now, token).ConfigureAwait(false);
+            long lease = await leases.TakeAsync(end, now, token).ConfigureAwait(false);
             try
             {
                 Transaction put = new(conditions, [new PutOperation(key, value) { Lease = lease }], []);

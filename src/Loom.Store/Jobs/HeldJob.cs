@@ -219,8 +219,8 @@ internal sealed class HeldJob : IAsyncDisposable
         try
         {
             return await SharedLeases
-                .Of(Store)
                 .WriteAsync(
+                    Store,
                     Keys.Ended.Text(""),
                     worker.Options.KeepDone,
                     keeper => Fenced.TransactAsync(Whole(keeper), token),

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 using Loom.Store.Typed;
 
@@ -55,14 +56,29 @@ public sealed class JobClaim : IAsyncDisposable
 
     /// <summary>Saves progress together with the writes of that step, so that a takeover neither repeats nor skips them.</summary>
     /// <param name="progress">For the next attempt. It is saved only if the transaction's conditions hold.</param>
-    /// <param name="build">The step's conditions and writes. It may run several times, as in <c>CommitAsync</c>.</param>
+    /// <param name="build">The step's reads and writes. It may be async and may run several times, as in <c>CommitAsync</c>.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
     public ValueTask<TransactionResult> HeartbeatAsync(
         ReadOnlyMemory<byte> progress,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => Commit.RunAsync(Held.Store, (own, token) => SaveAsync(progress, own, token), build, cancellationToken);
+    ) => CommitStepAsync(progress, build, cancellationToken);
+
+    /// <inheritdoc cref="HeartbeatAsync(ReadOnlyMemory{byte}, Action{TransactionBuilder}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public ValueTask<TransactionResult> HeartbeatAsync(
+        ReadOnlyMemory<byte> progress,
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => CommitStepAsync(progress, build, cancellationToken);
+
+    /// <inheritdoc cref="HeartbeatAsync(ReadOnlyMemory{byte}, Action{TransactionBuilder}, CancellationToken)"/>
+    public ValueTask<TransactionResult> HeartbeatAsync(
+        ReadOnlyMemory<byte> progress,
+        Func<TransactionBuilder, ValueTask> build,
+        CancellationToken cancellationToken = default
+    ) => CommitStepAsync(progress, build, cancellationToken);
 
     /// <summary>Completes the job. A try without an answer is repeated while the worker's lease lives.</summary>
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
@@ -71,8 +87,8 @@ public sealed class JobClaim : IAsyncDisposable
 
     /// <summary>Completes the job and writes its results in one transaction, which is applied at most once.</summary>
     /// <param name="build">
-    /// Conditions and writes. It may run several times, as in <c>CommitAsync</c>. The job takes one condition and five
-    /// operations of the transaction's limit.
+    /// Reads and writes. It may be async and may run several times, as in <c>CommitAsync</c>. The job takes one
+    /// condition and five operations of the transaction's limit.
     /// </param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>If the conditions did not hold, it has not succeeded, and the worker still holds the job.</returns>
@@ -80,12 +96,20 @@ public sealed class JobClaim : IAsyncDisposable
     public ValueTask<TransactionResult> CompleteAsync(
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    )
-    {
-        // Also if the build throws: a handler that swallows that must not complete its job without its results.
-        Held.TriedToEnd = true;
-        return Commit.RunAsync(Held.Store, Held.CompleteAsync, build, cancellationToken);
-    }
+    ) => CommitEndAsync(build, cancellationToken);
+
+    /// <inheritdoc cref="CompleteAsync(Action{TransactionBuilder}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public ValueTask<TransactionResult> CompleteAsync(
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => CommitEndAsync(build, cancellationToken);
+
+    /// <inheritdoc cref="CompleteAsync(Action{TransactionBuilder}, CancellationToken)"/>
+    public ValueTask<TransactionResult> CompleteAsync(
+        Func<TransactionBuilder, ValueTask> build,
+        CancellationToken cancellationToken = default
+    ) => CommitEndAsync(build, cancellationToken);
 
     /// <summary>Ends this attempt as failed. The job waits for its next attempt, or is put aside if it has none left.</summary>
     /// <param name="error">Why; its first 2,000 characters are kept.</param>
@@ -100,6 +124,19 @@ public sealed class JobClaim : IAsyncDisposable
 
     /// <summary>Gives the job back unless it has ended. Never throws; without a quorum it waits for the lease's end.</summary>
     public ValueTask DisposeAsync() => Held.DisposeAsync();
+
+    private ValueTask<TransactionResult> CommitStepAsync(
+        ReadOnlyMemory<byte> progress,
+        Delegate build,
+        CancellationToken ct
+    ) => CommitLoop.RunAsync(Held.Store, (own, token) => SaveAsync(progress, own, token), build, ct);
+
+    private ValueTask<TransactionResult> CommitEndAsync(Delegate build, CancellationToken ct)
+    {
+        // Also if the build throws: a handler that swallows that must not complete its job without its results.
+        Held.TriedToEnd = true;
+        return CommitLoop.RunAsync(Held.Store, Held.CompleteAsync, build, ct);
+    }
 
     private async ValueTask<TransactionResult> SaveAsync(
         ReadOnlyMemory<byte> progress,

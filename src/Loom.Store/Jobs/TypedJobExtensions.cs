@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Typed;
 
@@ -101,11 +102,49 @@ public static class TypedJobExtensions
     ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
+    [OverloadResolutionPriority(1)]
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<TransactionResult> HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
+
+    /// <summary>Saves progress together with the writes of that step.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<TransactionResult> HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        Func<TransactionBuilder, ValueTask> build,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
+
+    /// <summary>Saves progress together with the writes of that step.</summary>
     public static ValueTask<TransactionResult> HeartbeatAsync<T>(
         this JobClaim job,
         T progress,
         JsonTypeInfo<T> type,
         Action<TransactionBuilder> build,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
+
+    /// <summary>Saves progress together with the writes of that step.</summary>
+    [OverloadResolutionPriority(1)]
+    public static ValueTask<TransactionResult> HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        JsonTypeInfo<T> type,
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
+
+    /// <summary>Saves progress together with the writes of that step.</summary>
+    public static ValueTask<TransactionResult> HeartbeatAsync<T>(
+        this JobClaim job,
+        T progress,
+        JsonTypeInfo<T> type,
+        Func<TransactionBuilder, ValueTask> build,
         CancellationToken cancellationToken = default
     ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
 

@@ -19,13 +19,17 @@ internal sealed class Fence(FencingToken token)
     public Compare Stands { get; } = CreateRevision(token.Key) == token.Revision;
 
     public static bool Writes(IReadOnlyList<Operation> operations) =>
-        operations.Any(operation => operation is not RangeOperation);
+        operations.Any(operation =>
+            operation is NestedOperation { Transaction: var nested }
+                ? Writes(nested.Success) || Writes(nested.Failure)
+                : operation is not RangeOperation
+        );
 
     public Transaction Around(Transaction transaction) =>
         new(
             [Stands, .. transaction.Compares],
             transaction.Success,
-            Writes(transaction.Failure)
+            IsMoreThanReads(transaction.Failure)
                 ? [new NestedOperation(new Transaction([Stands], transaction.Failure, []))]
                 :
                 [
@@ -42,7 +46,7 @@ internal sealed class Fence(FencingToken token)
             return result;
         }
 
-        if (Writes(transaction.Failure))
+        if (IsMoreThanReads(transaction.Failure))
         {
             return result.Results is [NestedResult { Result: { Succeeded: true } nested }]
                 ? result with
@@ -57,4 +61,8 @@ internal sealed class Fence(FencingToken token)
             && claim.CreateRevision == token.Revision.Number;
         return stood ? result with { Results = [.. result.Results.Skip(1)] } : null;
     }
+
+    /// <summary>A nested transaction counts too: it may refuse the whole, and so hide that the fence has fallen.</summary>
+    private static bool IsMoreThanReads(IReadOnlyList<Operation> operations) =>
+        operations.Any(operation => operation is not RangeOperation);
 }

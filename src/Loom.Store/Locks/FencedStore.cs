@@ -1,3 +1,5 @@
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using Loom.Store.Locks;
 
 namespace Loom.Store;
@@ -122,6 +124,14 @@ public sealed class FencedStore
         build(builder);
         return TransactAsync(builder.Build(), cancellationToken);
     }
+
+    /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>
+    [SuppressMessage("Performance", "CA1822", Justification = "An overload of an instance method.")]
+    [Obsolete(TransactionBuilder.NotAsync, error: true), EditorBrowsable(EditorBrowsableState.Never)]
+    public ValueTask<TransactionResult> TransactAsync(
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => throw new NotSupportedException(TransactionBuilder.NotAsync);
 
     private async ValueTask<TransactionResult> WriteAsync(Operation operation, CancellationToken cancellationToken)
     {

@@ -14,12 +14,15 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     private const int LongestPauseMilliseconds = 50;
 
     private readonly long began = Stopwatch.GetTimestamp();
-    private readonly KeyTurns turns = KeyTurns.Of(store);
+    private readonly KeyTurns turns = TurnsOf(store);
     private readonly List<string> held = [];
     private int losses;
 
     /// <summary>This replica has applied all that was acknowledged before the call.</summary>
-    private bool isFresh;
+    public bool IsFresh { get; set; }
+
+    /// <summary>The time for further attempts is over.</summary>
+    public bool IsSpent => Left == TimeSpan.Zero;
 
     private TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (patience - Stopwatch.GetElapsedTime(began)).Ticks));
 
@@ -38,7 +41,7 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     public async ValueTask<TPlan> DecideAsync<TPlan>(Func<TPlan> decide)
     {
         ct.ThrowIfCancellationRequested();
-        if (!isFresh)
+        if (!IsFresh)
         {
             try
             {
@@ -52,11 +55,16 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
                 // If the reason still holds, the second decision throws it again.
             }
 
-            await store.ReadBarrierAsync(ct).ConfigureAwait(false);
-            isFresh = true;
+            await RefreshAsync().ConfigureAwait(false);
         }
 
         return decide();
+    }
+
+    public async ValueTask RefreshAsync()
+    {
+        await store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        IsFresh = true;
     }
 
     /// <summary>Another writer came first. Returns when the next attempt may begin.</summary>
@@ -65,7 +73,7 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     {
         // The answer came when this replica had applied the attempt, so it has the winner's write, too.
         losses++;
-        if (Left == TimeSpan.Zero && losses > LossesWithoutPause)
+        if (IsSpent && losses > LossesWithoutPause)
         {
             throw TypedFaults.Conflict(key, losses);
         }
@@ -82,5 +90,12 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     {
         held.ForEach(turns.Leave);
         held.Clear();
+    }
+
+    /// <summary>Inside the function of a transaction, the call would wait for a turn that the transaction holds.</summary>
+    private static KeyTurns TurnsOf(ILoomStore store)
+    {
+        TransactionReads.ThrowIfInside(store);
+        return KeyTurns.Of(store);
     }
 }

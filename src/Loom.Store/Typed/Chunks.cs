@@ -35,14 +35,14 @@ internal readonly record struct Chunks(string Prefix)
     public KeyRange Of(string upload) => KeyText.Prefix($"{Prefix}{upload}/");
 
     /// <summary>The value of a head, read in one step at a revision (0: the newest). Null: its chunks are gone.</summary>
-    public byte[]? Read(ILoomStore store, ReadOnlyMemory<byte> head, long revision)
+    public byte[]? Read(Reader reader, ReadOnlyMemory<byte> head, long revision)
     {
         if (Parse(head) is not (string upload, int length))
         {
             return null;
         }
 
-        IReadOnlyList<KeyValue> chunks = store
+        IReadOnlyList<KeyValue> chunks = reader
             .Range(new RangeQuery(Of(upload)) { Revision = revision, Limit = MaxCount })
             .Pairs;
         if (chunks.Sum(chunk => (long)chunk.Value.Length) != length)

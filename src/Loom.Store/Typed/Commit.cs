@@ -1,143 +1,145 @@
-using System.Runtime.CompilerServices;
+using Loom.Store.Model;
+using Loom.Store.Transactions;
 
 namespace Loom.Store.Typed;
 
 /// <summary>
-/// One build of a transaction whose writes rest on what this replica had at that moment. Each such write is nested
-/// under its own conditions. If they do not hold, the store refuses the whole transaction, and it is built again. So
-/// <see cref="TransactionResult.Succeeded"/> speaks of the caller's conditions alone, also when the answer of a retry
-/// has lost its results (P2).
+/// What one run of a function has read and wants to write, as one transaction (X1). A conflict and a condition of the
+/// caller's that fails have different outcomes, so they stay apart when the response to a retry has no results (P2).
 /// </summary>
 internal sealed class Commit
 {
-    /// <summary>A read of this revision makes the store refuse a transaction (FutureRevision), on every replica.</summary>
-    private const long Never = long.MaxValue;
+    /// <summary>Nested writes take their share of what the longest list of a transaction leaves, so this one stays short.</summary>
+    private const int MaxPlainConditions = 16;
 
-    private static readonly ConditionalWeakTable<TransactionBuilder, Commit> Running = [];
+    private readonly Transaction own;
+    private readonly ReadSet reads;
 
-    /// <summary>The keys that were read. All callers take their turns in this order, so none waits in a circle.</summary>
-    private readonly SortedSet<string> keys = new(StringComparer.Ordinal);
+    /// <summary>The reads are the only conditions, so a transaction that has not succeeded is a conflict.</summary>
+    private readonly bool isPlain;
 
-    /// <summary>The key of each write that rests on a read.</summary>
-    private readonly Dictionary<Operation, string> writes = new(ReferenceEqualityComparer.Instance);
-
-    private Commit(ILoomStore store) => Store = store;
-
-    public ILoomStore Store { get; }
-
-    /// <summary>The commit that a builder belongs to; null: its transaction is not built again.</summary>
-    public static Commit? Of(TransactionBuilder builder)
+    public Commit(Transaction built, ReadSet reads)
     {
-        ArgumentNullException.ThrowIfNull(builder);
-        return Running.TryGetValue(builder, out Commit? commit) ? commit : null;
+        if (reads.Count > ReadSet.MaxConditions)
+        {
+            throw TransactionErrors.TooManyReads();
+        }
+
+        this.reads = reads;
+        own = built with { Success = LastWrites.Of(built.Success), Failure = LastWrites.Of(built.Failure) };
+        isPlain = own.Compares.Count == 0 && reads.Count <= Math.Max(MaxPlainConditions, own.Success.Count);
     }
 
-    public static Commit Require(TransactionBuilder builder, string what) =>
-        Of(builder)
-        ?? throw new InvalidOperationException(
-            $"{what} reads the old value, so the transaction may have to be built again. Nothing was applied. Use CommitAsync in place of TransactAsync, or use PutIfUnchanged."
-        );
+    public bool IsEmpty => own is { Compares: [], Success: [] };
 
-    /// <summary>The write as one operation that is applied under its conditions, or refuses all.</summary>
-    public static NestedOperation OrRefuse(string key, Transaction write) =>
-        new(
-            write with
-            {
-                Failure =
-                [
-                    new RangeOperation(new RangeQuery(KeyText.Single(key)) { Revision = Never, CountOnly = true }),
-                ],
-            }
-        );
+    /// <summary>A key that was read, for a message.</summary>
+    public string Subject => KeyText.Of(reads.Conditions.First().Range.Start);
 
-    public static ValueTask<TransactionResult> RunAsync(
-        Writer writer,
-        Action<TransactionBuilder> build,
-        CancellationToken ct
-    ) => RunAsync(writer.Store, writer.TransactAsync, build, ct);
-
-    /// <summary>With a sender that may add to each transaction, as a job does.</summary>
-    public static async ValueTask<TransactionResult> RunAsync(
-        ILoomStore store,
-        Func<Transaction, CancellationToken, ValueTask<TransactionResult>> send,
-        Action<TransactionBuilder> build,
-        CancellationToken ct
-    )
+    /// <summary>The single keys that it puts or deletes.</summary>
+    public List<ReadOnlyMemory<byte>> WrittenKeys()
     {
-        ArgumentNullException.ThrowIfNull(build);
-        using Attempts attempts = new(store, Attempts.DefaultPatience, ct);
-        ValueTask<(Commit, Transaction)> BuildAsync() => attempts.DecideAsync(() => Build(store, build));
-
-        // Only a build tells which keys to queue for. After a wait, what it has read is stale.
-        (Commit commit, Transaction transaction) = await BuildAsync().ConfigureAwait(false);
-        bool isStale = false;
-        foreach (string key in commit.keys)
-        {
-            isStale |= await attempts.QueueAsync(key).ConfigureAwait(false);
-        }
-
-        for (; ; isStale = true)
-        {
-            if (isStale)
-            {
-                (commit, transaction) = await BuildAsync().ConfigureAwait(false);
-            }
-
-            try
-            {
-                return await send(transaction, ct).ConfigureAwait(false);
-            }
-            catch (LoomException fault) when (fault.Code == LoomErrorCode.FutureRevision && commit.keys.Count > 0)
-            {
-                if (ReadsBeyond(transaction, store.Status.Revision.Number))
-                {
-                    throw;
-                }
-
-                await attempts.LoseAsync(string.Join("' or '", commit.keys)).ConfigureAwait(false);
-            }
-        }
-    }
-
-    public TransactionBuilder Add(TransactionBuilder builder, string key, Transaction write)
-    {
-        NestedOperation operation = OrRefuse(key, write);
-        keys.Add(key);
-        writes.Add(operation, key);
-        return builder.Add(operation);
-    }
-
-    private static (Commit, Transaction) Build(ILoomStore store, Action<TransactionBuilder> build)
-    {
-        TransactionBuilder builder = new();
-        Commit commit = new(store);
-        Running.Add(builder, commit);
-        try
-        {
-            build(builder);
-            Transaction transaction = builder.Build();
-            commit.RequireEachKeyOnce(transaction.Success);
-            commit.RequireEachKeyOnce(transaction.Failure);
-            return (commit, transaction);
-        }
-        finally
-        {
-            Running.Remove(builder);
-        }
+        List<ReadOnlyMemory<byte>> keys = [];
+        AddWritten(own, keys);
+        return keys;
     }
 
     /// <summary>
-    /// The store, like etcd, takes a nested delete after a nested put of the same key. But the delete was planned without
-    /// the put, and would leave its index entries behind.
+    /// The keys and ranges that it both reads and writes. Two commits that share one would conflict, so they take
+    /// turns. All callers take them in this order, so none waits in a circle.
     /// </summary>
-    private void RequireEachKeyOnce(IReadOnlyList<Operation> branch)
+    public List<string> Turns(List<ReadOnlyMemory<byte>> written)
     {
-        HashSet<string> written = [];
-        foreach (Operation operation in branch)
+        List<string> turns = [];
+        foreach (Compare read in reads.Conditions)
         {
-            if (writes.TryGetValue(operation, out string? key) && !written.Add(key))
+            foreach (ReadOnlyMemory<byte> key in written)
             {
-                throw TypedFaults.WrittenTwice(key);
+                if (read.Range.Contains(key.Span))
+                {
+                    turns.Add(KeyText.Of(read.Range.Start));
+                    break;
+                }
+            }
+        }
+
+        return turns.Count < 2 ? turns : [.. turns.Distinct().Order(StringComparer.Ordinal)];
+    }
+
+    public Transaction ToTransaction()
+    {
+        if (isPlain)
+        {
+            return new Transaction([.. reads.Conditions], own.Success, []);
+        }
+
+        if (reads.Count == 0)
+        {
+            return own;
+        }
+
+        Operation guard = reads.Guard();
+        return own with
+        {
+            Success = [.. own.Success, guard],
+            Failure = own.Compares.Count == 0 ? [] : [.. own.Failure, guard],
+        };
+    }
+
+    /// <summary>The result of the caller's operations alone. Null: a conflict, and nothing was applied.</summary>
+    public TransactionResult? ResultOf(TransactionResult result)
+    {
+        int count = (result.Succeeded ? own.Success : own.Failure).Count;
+        return isPlain && !result.Succeeded ? null
+            : result.Results.Count > count ? result with { Results = [.. result.Results.Take(count)] }
+            : result;
+    }
+
+    /// <summary>Whether the store refused the transaction because a read has changed.</summary>
+    public async ValueTask<bool> IsConflictAsync(LoomException refusal, ILoomStore store, CancellationToken ct)
+    {
+        if (isPlain || reads.Count == 0)
+        {
+            return false;
+        }
+
+        if (refusal.Code == LoomErrorCode.FutureRevision)
+        {
+            return !ReadsBeyond(own, store.Status.Revision.Number);
+        }
+
+        // The store checks puts before the guard. A put that keeps a lease fails first if its record has ended.
+        if (refusal.Code is LoomErrorCode.KeyNotFound or LoomErrorCode.LeaseNotFound)
+        {
+            foreach (Compare[] some in reads.Conditions.Chunk(MaxPlainConditions))
+            {
+                TransactionResult check = await store
+                    .TransactAsync(new Transaction(some, [], []), ReadConsistency.Local, ct)
+                    .ConfigureAwait(false);
+                if (!check.Succeeded)
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    private static void AddWritten(Transaction transaction, List<ReadOnlyMemory<byte>> keys)
+    {
+        for (int i = 0; i < transaction.Success.Count; i++)
+        {
+            switch (transaction.Success[i])
+            {
+                case PutOperation put:
+                    keys.Add(put.Key);
+                    break;
+                case DeleteOperation { Range.IsSingle: true } delete:
+                    keys.Add(delete.Range.Start);
+                    break;
+                case NestedOperation nested:
+                    AddWritten(nested.Transaction, keys);
+                    break;
             }
         }
     }
@@ -149,6 +151,6 @@ internal sealed class Commit
             .Any(operation =>
                 operation is NestedOperation nested
                     ? ReadsBeyond(nested.Transaction, revision)
-                    : operation is RangeOperation { Query.Revision: not Never and var read } && read > revision
+                    : operation is RangeOperation { Query.Revision: var read } && read > revision
             );
 }

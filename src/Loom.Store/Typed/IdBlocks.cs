@@ -1,27 +1,26 @@
-using System.Runtime.CompilerServices;
-
 namespace Loom.Store.Typed;
 
 /// <summary>
 /// Ids that this store has reserved and not given out yet. The key holds the largest id that any store has reserved.
 /// </summary>
-/// <remarks>Each view of a user has its own: a user must not get ids that another user's rights have reserved.</remarks>
-internal sealed class IdBlocks(ILoomStore store)
+/// <remarks>Each user has its own: a user must not get ids that another user's rights have reserved.</remarks>
+internal sealed class IdBlocks
 {
     public const int DefaultSize = 100;
 
     /// <summary>Beyond this all blocks are dropped. That leaves gaps, and never repeats an id.</summary>
     private const int MaxKeys = 10_000;
 
-    private static readonly ConditionalWeakTable<ILoomStore, IdBlocks> OfStores = [];
+    private static readonly PerUser<IdBlocks> OfUsers = new(static () => new IdBlocks());
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, (long Given, long Last)> blocks = [];
     private readonly KeyTurns reservations = new();
 
-    public static IdBlocks Of(ILoomStore store) => OfStores.GetValue(store, static own => new IdBlocks(own));
+    public static ValueTask<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
+        OfUsers.Of(store).GiveAsync(store, key, size, ct);
 
-    public async ValueTask<long> NextAsync(string key, int size, CancellationToken ct)
+    private async ValueTask<long> GiveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
@@ -33,7 +32,7 @@ internal sealed class IdBlocks(ILoomStore store)
         await reservations.EnterAsync(key, Attempts.DefaultPatience, ct).ConfigureAwait(false);
         try
         {
-            return Take(key) ?? await ReserveAsync(key, size, ct).ConfigureAwait(false);
+            return Take(key) ?? await ReserveAsync(store, key, size, ct).ConfigureAwait(false);
         }
         finally
         {
@@ -41,8 +40,10 @@ internal sealed class IdBlocks(ILoomStore store)
         }
     }
 
-    private async ValueTask<long> ReserveAsync(string key, int size, CancellationToken ct)
+    private async ValueTask<long> ReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
     {
+        // The function of a transaction may ask for an id. A run that does not count leaves a gap, and no harm.
+        TransactionReads.Enter(null);
         long last = await PlainRecords.AddAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
         long first = last - size + 1;
         lock (gate)

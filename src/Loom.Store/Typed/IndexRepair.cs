@@ -27,7 +27,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
 
     private Task MendAllAsync(string prefix, Func<KeyValue, Transaction?> plan, CancellationToken ct) =>
         Parallel.ForEachAsync(
-            Scan.Pairs(writer.Store, KeyText.Prefix(prefix), 0, isDescending: false, FirstStep),
+            Scan.Pairs(new Reader(writer.Store), KeyText.Prefix(prefix), 0, isDescending: false, FirstStep),
             new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = ct },
             async (pair, token) =>
             {
@@ -53,7 +53,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
         }
 
         string id = KeyText.Of(entry.Value);
-        SeenRecord<TKey, TValue> seen = new(map, writer.Store, id);
+        SeenRecord<TKey, TValue> seen = new(map, new Reader(writer.Store), id);
         return seen.Revision != 0 && index.EntryOfStored(id, seen.Value!) == KeyText.Of(entry.Key)
             ? null
             : new Transaction(
@@ -66,7 +66,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
     private Transaction? AddIfMissing(KeyValue record)
     {
         string id = map.IdOf(record);
-        SeenRecord<TKey, TValue> seen = new(map, writer.Store, id);
+        SeenRecord<TKey, TValue> seen = new(map, new Reader(writer.Store), id);
         List<Compare> conditions = [seen.Unchanged];
         List<Operation> operations = [];
         if (seen.Revision != 0 && index.EntryOf(id, seen.Value!) is { } entry)

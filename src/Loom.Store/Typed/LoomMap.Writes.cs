@@ -14,7 +14,7 @@ public sealed partial class LoomMap<TKey, TValue>
     /// key used up <see cref="LoomMapOptions.Patience"/>. Nothing was applied in these cases.
     /// </exception>
     public ValueTask<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), 0, cancellationToken);
+        writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), cancellationToken);
 
     /// <summary>
     /// Puts a record that is deleted after a time, together with its index entries and chunks; returns its revision.
@@ -26,19 +26,7 @@ public sealed partial class LoomMap<TKey, TValue>
         TValue value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
-    )
-    {
-        string id = Layout.IdOf(key);
-        byte[] bytes = Layout.Serializer.Write(value);
-        return SharedLeases
-            .Of(Store)
-            .WriteAsync(
-                Layout.Name,
-                timeToLive,
-                lease => writes.PutAsync(id, value, bytes, lease, cancellationToken),
-                cancellationToken
-            );
-    }
+    ) => writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), timeToLive, cancellationToken);
 
     /// <summary>Puts a record, without a time to live, only if it has not changed since it was read.</summary>
     /// <param name="key">The key.</param>

@@ -44,7 +44,7 @@ public sealed partial class LoomMap<
         : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
 
     private LoomMap(Writer writer, MapLayout<TKey, TValue> layout)
-        : base(new Selection<TKey, TValue>(writer.Store, layout, null), layout.Keys)
+        : base(new Selection<TKey, TValue>(new Reader(writer.Store), layout, null), layout.Keys)
     {
         this.writer = writer;
         writes = new MapWriter<TKey, TValue>(layout, writer);
@@ -55,7 +55,7 @@ public sealed partial class LoomMap<
 
     internal MapLayout<TKey, TValue> Layout => Source.Map;
 
-    internal ILoomStore Store => Source.Store;
+    internal ILoomStore Store => writer.Store;
 
     /// <summary>
     /// Adds an index. Add all of them before the first write of this object, and 16 at most. If the map has records
@@ -88,7 +88,7 @@ public sealed partial class LoomMap<
     {
         string id = Layout.IdOf(key);
         KeyValue? pair = Store.Get(Layout.KeyOf(id));
-        return Layout.ReadNewest(Store, id, ref pair);
+        return Layout.ReadNewest(Source.Reader, id, ref pair);
     }
 
     /// <summary>Reads this replica, now, with the revision of the record. Returns null if the key is missing.</summary>
@@ -97,7 +97,7 @@ public sealed partial class LoomMap<
     {
         string id = Layout.IdOf(key);
         KeyValue? pair = Store.Get(Layout.KeyOf(id));
-        TValue? value = Layout.ReadNewest(Store, id, ref pair);
+        TValue? value = Layout.ReadNewest(Source.Reader, id, ref pair);
         return pair is null ? null : new(key, value!, new Revision(pair.ModRevision));
     }
 
@@ -111,7 +111,7 @@ public sealed partial class LoomMap<
     {
         string id = Layout.IdOf(key);
         KeyValue? pair = await Store.GetAsync(Layout.KeyOf(id), consistency, cancellationToken).ConfigureAwait(false);
-        return Layout.ReadNewest(Store, id, ref pair);
+        return Layout.ReadNewest(Source.Reader, id, ref pair);
     }
 
     /// <summary>
@@ -146,7 +146,7 @@ public sealed partial class LoomMap<
     {
         try
         {
-            return Layout.ReadValue(Store, Layout.IdOf(pair), pair, revision);
+            return Layout.ReadValue(Source.Reader, Layout.IdOf(pair), pair, revision);
         }
         catch (LoomException fault) when (fault.Code == LoomErrorCode.Compacted)
         {

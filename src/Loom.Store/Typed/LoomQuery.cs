@@ -102,7 +102,7 @@ public sealed class LoomQuery<TKey, TValue>
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken = default)
     {
         Revision at = await selection.PinAsync(cancellationToken).ConfigureAwait(false);
-        return selection.Store.Range(new RangeQuery(selection.Range) { Revision = at.Number, CountOnly = true }).Count;
+        return selection.Reader.Range(new RangeQuery(selection.Range) { Revision = at.Number, CountOnly = true }).Count;
     }
 
     /// <summary>The sum over all records; zero if there are none. It reads every value.</summary>
@@ -130,6 +130,8 @@ public sealed class LoomQuery<TKey, TValue>
         CancellationToken cancellationToken = default
     )
         where TResult : struct, IComparable<TResult> => BestAsync(select, -1, cancellationToken);
+
+    internal LoomQuery<TKey, TValue> Through(Reader reader) => new(selection with { Reader = reader });
 
     private ValueTask<TResult?> BestAsync<TResult>(Func<TValue, TResult> select, int sign, CancellationToken ct)
         where TResult : struct, IComparable<TResult>

@@ -6,18 +6,23 @@ using Loom.Store.Typed;
 namespace Loom.Store;
 
 /// <summary>The serializers that come with Loom. A <see cref="LoomMap{TKey, TValue}"/> takes one of them.</summary>
+/// <remarks>
+/// They refuse to write a value that they would not read back whole. The <see cref="NotSupportedException"/> names the
+/// member or the derived type, and nothing is applied.
+/// </remarks>
 public static class LoomSerializer
 {
     internal const string Reflects =
         "This call uses reflection. In a trimmed or native program, pass the JsonTypeInfo of a JsonSerializerContext.";
 
     /// <summary>
-    /// System.Text.Json with public fields. Constructor parameters without a default are required. A <c>byte[]</c> or
+    /// System.Text.Json with public fields and the names of enums. It also sets properties whose setter is private or
+    /// missing. Constructor parameters without a default are required. A <c>byte[]</c> or
     /// <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. Calls that name no serializer use this one.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>() =>
-        Default<T>.Serializer ??= new RawBytes() as ILoomSerializer<T> ?? Json<T>(DefaultOptions());
+        Default<T>.Serializer ??= new RawBytes() as ILoomSerializer<T> ?? Json<T>(JsonDefaults.Options);
 
     /// <summary>System.Text.Json with your options. They become read-only.</summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
@@ -41,14 +46,7 @@ public static class LoomSerializer
     /// For other options, implement <see cref="ILoomSerializer{T}"/>.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
-    public static ILoomSerializer<T> MessagePack<T>() => new MessagePackValues<T>();
-
-    private static JsonSerializerOptions? defaultOptions;
-
-    // Without fields, a tuple would be stored as {} and its contents lost. Without required parameters, a record of
-    // another type would be read as an empty one, and an update would write that over it.
-    private static JsonSerializerOptions DefaultOptions() =>
-        defaultOptions ??= new() { IncludeFields = true, RespectRequiredConstructorParameters = true };
+    public static ILoomSerializer<T> MessagePack<T>() => new MessagePackValues<T>(MessagePackFormats.Options);
 
     private static class Default<T>
     {

@@ -117,33 +117,33 @@ internal sealed class MapLayout<TKey, TValue>
     }
 
     /// <summary>The value of a record that stood at a revision.</summary>
-    public TValue ReadValue(ILoomStore store, string id, KeyValue record, long revision) =>
-        TryReadValue(store, id, record, revision, out TValue? value)
+    public TValue ReadValue(Reader reader, string id, KeyValue record, long revision) =>
+        TryReadValue(reader, id, record, revision, out TValue? value)
             ? value
             : throw TypedFaults.ChunksMissing(RecordPrefix + id);
 
     /// <summary>The value of a record that was the newest a moment ago. The record may be replaced by a newer one.</summary>
     /// <returns>The default of the type, if <paramref name="record"/> is null afterwards.</returns>
-    public TValue? ReadNewest(ILoomStore store, string id, ref KeyValue? record)
+    public TValue? ReadNewest(Reader reader, string id, ref KeyValue? record)
     {
         if (record is null)
         {
             return default;
         }
 
-        if (TryReadValue(store, id, record, 0, out TValue? value))
+        if (TryReadValue(reader, id, record, 0, out TValue? value))
         {
             return value;
         }
 
         // A write took the chunks away after the head was read. Read both at one revision.
-        RangeResult now = store.Range(new RangeQuery(KeyRange.Single(record.Key)));
+        RangeResult now = reader.Range(new RangeQuery(KeyRange.Single(record.Key)));
         record = now.Pairs is [{ } newest] ? newest : null;
-        return record is null ? default : ReadValue(store, id, record, now.Revision.Number);
+        return record is null ? default : ReadValue(reader, id, record, now.Revision.Number);
     }
 
     private bool TryReadValue(
-        ILoomStore store,
+        Reader reader,
         string id,
         KeyValue record,
         long revision,
@@ -153,7 +153,7 @@ internal sealed class MapLayout<TKey, TValue>
         ReadOnlyMemory<byte> bytes = record.Value;
         if (Chunks.IsHead(bytes))
         {
-            if (ChunksOf(id).Read(store, bytes, revision) is not { } whole)
+            if (ChunksOf(id).Read(reader, bytes, revision) is not { } whole)
             {
                 value = default;
                 return false;

@@ -5,20 +5,35 @@ namespace Loom.Store.Typed;
 /// <summary>The writes of a map that are a transaction of their own.</summary>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
-    public async ValueTask<Revision> PutAsync(string id, TValue value, byte[] bytes, long lease, CancellationToken ct)
-    {
-        if (map.IndexesForWrite().Count == 0 && !map.NeedsChunks(bytes))
-        {
-            Transaction put = RecordPlan.Blind(bytes, lease).Whole(map.KeyOf(id), map.ChunksOf(id));
-            return (await writer.TransactAsync(put, ct).ConfigureAwait(false)).Revision;
-        }
+    public ValueTask<Revision> PutAsync(string id, TValue value, byte[] bytes, CancellationToken ct) =>
+        map.NeedsChunks(bytes)
+            ? writer.Order.SendAloneAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, 0, ct), ct)
+            : writer.Order.SendAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, 0, ct), ct);
 
-        return (await ChangeAsync(id, seen => seen.Put(value, bytes, lease), ct).ConfigureAwait(false))!.Value.At;
+    public async ValueTask<Revision> PutAsync(
+        string id,
+        TValue value,
+        byte[] bytes,
+        TimeSpan timeToLive,
+        CancellationToken ct
+    )
+    {
+        using WriteOrder.Place place = writer.Order.Join(map.RecordPrefix + id, holdsToEnd: map.NeedsChunks(bytes));
+        return await SharedLeases
+            .WriteAsync(
+                writer.Store,
+                map.Name,
+                timeToLive,
+                lease => place.SendAsync(() => PutNowAsync(id, value, bytes, lease, ct), ct),
+                ct
+            )
+            .ConfigureAwait(false);
     }
 
     public async ValueTask<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
     {
         byte[] bytes = map.Serializer.Write(value);
+        await writer.Order.WaitAsync(map.RecordPrefix + id, ct).ConfigureAwait(false);
         return (
             await ChangeAsync(id, seen => seen.Revision == expected.Number ? seen.Put(value, bytes, 0) : null, ct)
                 .ConfigureAwait(false)
@@ -29,11 +44,32 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     {
         ArgumentNullException.ThrowIfNull(update);
         TValue? next = default;
+        await writer.Order.WaitAsync(map.RecordPrefix + id, ct).ConfigureAwait(false);
         await ChangeAsync(id, seen => seen.Update(update, out next), ct).ConfigureAwait(false);
         return next;
     }
 
-    public async ValueTask<bool> DeleteAsync(string id, CancellationToken ct)
+    public ValueTask<bool> DeleteAsync(string id, CancellationToken ct) =>
+        writer.Order.SendAsync(map.RecordPrefix + id, () => DeleteNowAsync(id, ct), ct);
+
+    private async ValueTask<Revision> PutNowAsync(
+        string id,
+        TValue value,
+        byte[] bytes,
+        long lease,
+        CancellationToken ct
+    )
+    {
+        if (map.IndexesForWrite().Count == 0 && !map.NeedsChunks(bytes))
+        {
+            Transaction put = RecordPlan.Blind(bytes, lease).Whole(map.KeyOf(id), map.ChunksOf(id));
+            return (await writer.TransactAsync(put, ct).ConfigureAwait(false)).Revision;
+        }
+
+        return (await ChangeAsync(id, seen => seen.Put(value, bytes, lease), ct).ConfigureAwait(false))!.Value.At;
+    }
+
+    private async ValueTask<bool> DeleteNowAsync(string id, CancellationToken ct)
     {
         if (map.IndexesForWrite().Count > 0)
         {
@@ -55,7 +91,10 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         string key = map.RecordPrefix + id;
         using Attempts attempts = new(writer.Store, map.Patience, ct);
         await attempts.QueueAsync(key).ConfigureAwait(false);
-        while (await attempts.DecideAsync(() => decide(new(map, writer.Store, id))).ConfigureAwait(false) is { } plan)
+        while (
+            await attempts.DecideAsync(() => decide(new(map, new Reader(writer.Store), id))).ConfigureAwait(false)
+                is { } plan
+        )
         {
             if (await TryWriteAsync(id, plan, ct).ConfigureAwait(false) is { } at)
             {

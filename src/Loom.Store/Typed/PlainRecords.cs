@@ -53,7 +53,13 @@ internal static class PlainRecords
         return pair is null ? default : serializer.Read(key, pair.Value);
     }
 
-    public static ValueTask<Revision> PutAsync(
+    public static ValueTask<Revision> PutAsync(Writer writer, string key, byte[] value, CancellationToken ct)
+    {
+        byte[] bytes = KeyText.Bytes(key);
+        return writer.Order.SendAsync(key, () => writer.PutAsync(bytes, value, 0, ct), ct);
+    }
+
+    public static async ValueTask<Revision> PutAsync(
         Writer writer,
         string key,
         byte[] value,
@@ -62,16 +68,25 @@ internal static class PlainRecords
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        return SharedLeases
-            .Of(writer.Store)
-            .WriteAsync("", timeToLive, id => writer.PutAsync(bytes, value, id, ct), ct);
+        using WriteOrder.Place place = writer.Order.Join(key, holdsToEnd: false);
+        return await SharedLeases
+            .WriteAsync(
+                writer.Store,
+                "",
+                timeToLive,
+                id => place.SendAsync(() => writer.PutAsync(bytes, value, id, ct), ct),
+                ct
+            )
+            .ConfigureAwait(false);
     }
 
     /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
     public static async ValueTask<bool> DeleteAsync(Writer writer, string key, CancellationToken ct)
     {
         Transaction delete = new([Exists(KeyText.Bytes(key))], [new DeleteOperation(KeyText.Single(key))], []);
-        return (await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
+        return (
+            await writer.Order.SendAsync(key, () => writer.TransactAsync(delete, ct), ct).ConfigureAwait(false)
+        ).Succeeded;
     }
 
     public static async ValueTask<T?> UpdateAsync<T>(
@@ -85,11 +100,12 @@ internal static class PlainRecords
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(update);
         using Attempts attempts = new(writer.Store, Attempts.DefaultPatience, ct);
+        await writer.Order.WaitAsync(key, ct).ConfigureAwait(false);
         await attempts.QueueAsync(key).ConfigureAwait(false);
         while (true)
         {
             (Transaction write, T? value) = await attempts
-                .DecideAsync(() => PlanUpdate(writer.Store, key, update, serializer))
+                .DecideAsync(() => PlanUpdate(new Reader(writer.Store), key, update, serializer))
                 .ConfigureAwait(false);
             if ((await writer.TransactAsync(write, ct).ConfigureAwait(false)).Succeeded)
             {
@@ -102,14 +118,14 @@ internal static class PlainRecords
 
     /// <summary>The write of the new value, under the condition that the key is still as it was read.</summary>
     public static (Transaction Write, T? Value) PlanUpdate<T>(
-        ILoomStore store,
+        Reader reader,
         string key,
         Func<T?, T?> update,
         ILoomSerializer<T> serializer
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        KeyValue? old = store.Get(bytes);
+        KeyValue? old = reader.Get(bytes);
         T? value = update(old is null ? default : serializer.Read(key, old.Value));
 
         // The put keeps the lease without naming it. To name it, a user needs rights to all keys that share it.

@@ -8,18 +8,12 @@ internal static class Scan
     // The store counts the rest of the range in each step, so steps grow.
     private const int MaxStepKeys = 16_384;
 
-    /// <param name="store">The store.</param>
+    /// <param name="reader">The store, or a transaction.</param>
     /// <param name="range">A range with a start and an end.</param>
     /// <param name="revision">The revision of all steps; 0: each step reads the newest.</param>
     /// <param name="isDescending">From the last key to the first.</param>
     /// <param name="keys">The keys of the first step.</param>
-    public static IEnumerable<KeyValue> Pairs(
-        ILoomStore store,
-        KeyRange range,
-        long revision,
-        bool isDescending,
-        int keys
-    )
+    public static IEnumerable<KeyValue> Pairs(Reader reader, KeyRange range, long revision, bool isDescending, int keys)
     {
         RangeQuery query = new(range)
         {
@@ -28,7 +22,7 @@ internal static class Scan
         };
         while (true)
         {
-            RangeResult step = Step(store, query, ref keys);
+            RangeResult step = Step(reader, query, ref keys);
             foreach (KeyValue pair in step.Pairs)
             {
                 yield return pair;
@@ -48,13 +42,13 @@ internal static class Scan
     public static KeyRange Behind(KeyRange range, ReadOnlyMemory<byte> key, bool isDescending) =>
         isDescending ? range with { End = key } : range with { Start = (byte[])[.. key.Span, 0] };
 
-    private static RangeResult Step(ILoomStore store, RangeQuery query, ref int keys)
+    private static RangeResult Step(Reader reader, RangeQuery query, ref int keys)
     {
         while (true)
         {
             try
             {
-                return store.Range(query with { Limit = keys, MaxBytes = keys == 1 ? 0 : MaxStepBytes });
+                return reader.Range(query with { Limit = keys, MaxBytes = keys == 1 ? 0 : MaxStepBytes });
             }
             catch (AnswerTooLargeException)
             {

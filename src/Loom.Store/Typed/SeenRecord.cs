@@ -10,7 +10,7 @@ namespace Loom.Store.Typed;
 internal sealed class SeenRecord<TKey, TValue>
 {
     private readonly MapLayout<TKey, TValue> map;
-    private readonly ILoomStore store;
+    private readonly Reader reader;
     private readonly string id;
     private readonly IReadOnlyList<IndexLayout<TValue>> indexes;
     private readonly KeyValue? pair;
@@ -18,14 +18,14 @@ internal sealed class SeenRecord<TKey, TValue>
     private readonly ExceptionDispatchInfo? unreadable;
     private readonly string?[] entries;
 
-    public SeenRecord(MapLayout<TKey, TValue> map, ILoomStore store, string id)
+    public SeenRecord(MapLayout<TKey, TValue> map, Reader reader, string id)
     {
-        (this.map, this.store, this.id) = (map, store, id);
+        (this.map, this.reader, this.id) = (map, reader, id);
         indexes = map.IndexesForWrite();
-        pair = store.Get(map.KeyOf(id));
+        pair = reader.Get(map.KeyOf(id));
         try
         {
-            value = map.ReadNewest(store, id, ref pair);
+            value = map.ReadNewest(reader, id, ref pair);
         }
         catch (LoomException fault) when (fault.Code == LoomErrorCode.UnreadableRecord)
         {
@@ -67,7 +67,7 @@ internal sealed class SeenRecord<TKey, TValue>
             string? entry = indexes[i].EntryOf(id, next);
             if (entries[i] is { } old && old != entry)
             {
-                operations.Add(indexes[i].Delete(old, id));
+                Release(indexes[i], old, operations);
             }
 
             if (entry is not null)
@@ -86,7 +86,7 @@ internal sealed class SeenRecord<TKey, TValue>
         {
             if (entries[i] is { } old)
             {
-                operations.Add(indexes[i].Delete(old, id));
+                Release(indexes[i], old, operations);
             }
         }
 
@@ -110,7 +110,7 @@ internal sealed class SeenRecord<TKey, TValue>
     )
     {
         byte[] key = KeyText.Bytes(entry);
-        KeyValue? present = store.Get(key);
+        KeyValue? present = reader.Get(key);
         if (index.IsUnique && present is not null && KeyText.Of(present.Value) is var owner && owner != id)
         {
             throw TypedFaults.Taken(index.Name, map.RecordPrefix + id, map.RecordPrefix + owner);
@@ -125,6 +125,19 @@ internal sealed class SeenRecord<TKey, TValue>
         if (present is null || present.Lease != lease)
         {
             operations.Add(new PutOperation(key, KeyText.Bytes(id)) { Lease = lease });
+        }
+    }
+
+    /// <summary>Deletes an entry unless another record owns it. A transaction reads that, so its later reads know.</summary>
+    private void Release(IndexLayout<TValue> index, string entry, List<Operation> operations)
+    {
+        if (reader.Transaction is null || !index.IsUnique)
+        {
+            operations.Add(index.Delete(entry, id));
+        }
+        else if (reader.Get(KeyText.Bytes(entry)) is { } present && KeyText.Of(present.Value) == id)
+        {
+            operations.Add(new DeleteOperation(KeyText.Single(entry)));
         }
     }
 }

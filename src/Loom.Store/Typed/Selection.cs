@@ -1,11 +1,7 @@
 namespace Loom.Store.Typed;
 
 /// <summary>What a query reads: a range of the records of a map, or of the entries of one of its indexes.</summary>
-internal sealed record Selection<TKey, TValue>(
-    ILoomStore Store,
-    MapLayout<TKey, TValue> Map,
-    IndexLayout<TValue>? Index
-)
+internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TValue> Map, IndexLayout<TValue>? Index)
 {
     public string Prefix => Index?.Prefix ?? Map.RecordPrefix;
 
@@ -21,7 +17,7 @@ internal sealed record Selection<TKey, TValue>(
     /// <summary>Waits until this replica may answer, and returns the revision to read.</summary>
     public async ValueTask<Revision> PinAsync(CancellationToken ct)
     {
-        RangeResult now = await Store
+        RangeResult now = await Reader
             .RangeAsync(
                 new RangeQuery(KeyRange.Single(Range.Start)) { CountOnly = true },
                 At.Number > 0 ? ReadConsistency.AtLeast(At) : Consistency,
@@ -32,7 +28,7 @@ internal sealed record Selection<TKey, TValue>(
     }
 
     public IEnumerable<KeyValue> Pairs(Revision at, int expected) =>
-        Scan.Pairs(Store, Range, at.Number, IsDescending, expected);
+        Scan.Pairs(Reader, Range, at.Number, IsDescending, expected);
 
     /// <summary>The record of a pair of the range. Null: the pair is a stale entry of an index.</summary>
     /// <param name="pair">A record, or an entry of the index.</param>
@@ -43,7 +39,7 @@ internal sealed record Selection<TKey, TValue>(
         string id = Index is null ? Map.IdOf(pair) : KeyText.Of(pair.Value);
         KeyValue? record =
             Index is null ? pair
-            : Store.Range(new RangeQuery(KeyRange.Single(Map.KeyOf(id))) { Revision = at.Number }).Pairs is [{ } found]
+            : Reader.Range(new RangeQuery(KeyRange.Single(Map.KeyOf(id))) { Revision = at.Number }).Pairs is [{ } found]
                 ? found
             : null;
         bytes = record is null ? 0 : Chunks.LengthOf(record.Value);
@@ -53,7 +49,7 @@ internal sealed record Selection<TKey, TValue>(
         }
 
         // A process that does not know the index leaves its entries behind. They must not give wrong records.
-        TValue value = Map.ReadValue(Store, id, record, at.Number);
+        TValue value = Map.ReadValue(Reader, id, record, at.Number);
         return Index is null || Index.EntryOfStored(id, value) == KeyText.Of(pair.Key)
             ? new LoomRecord<TKey, TValue>(Map.ReadKey(id), value, new Revision(record.ModRevision))
             : null;

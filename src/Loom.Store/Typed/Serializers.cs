@@ -1,7 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using MessagePack;
-using MessagePack.Resolvers;
 
 namespace Loom.Store.Typed;
 
@@ -26,22 +25,33 @@ internal static class Serializers
     }
 }
 
+// Only writes are checked, so a value that was stored before a check existed stays readable.
 internal sealed class JsonValues<T>(JsonTypeInfo<T> type) : ILoomSerializer<T>
 {
-    public byte[] Serialize(T value) => JsonSerializer.SerializeToUtf8Bytes(value, type);
+    public byte[] Serialize(T value)
+    {
+        byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(value, type);
+        JsonShape.Require(type, value);
+        return bytes;
+    }
 
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         JsonSerializer.Deserialize(bytes.Span, type) ?? throw new JsonException("The value is null.");
 }
 
-internal sealed class MessagePackValues<T> : ILoomSerializer<T>
+internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options) : ILoomSerializer<T>
 {
-    // Any client of the cluster may have written the bytes.
-    private readonly MessagePackSerializerOptions options = ContractlessStandardResolver.Options.WithSecurity(
-        MessagePackSecurity.UntrustedData
-    );
-
-    public byte[] Serialize(T value) => MessagePackSerializer.Serialize(value, options);
+    public byte[] Serialize(T value)
+    {
+        try
+        {
+            return MessagePackSerializer.Serialize(value, options);
+        }
+        catch (MessagePackSerializationException wrapped) when (wrapped.InnerException is NotSupportedException refusal)
+        {
+            throw new NotSupportedException(refusal.Message, wrapped);
+        }
+    }
 
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");

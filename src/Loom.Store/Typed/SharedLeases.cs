@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Loom.Raft;
 
 namespace Loom.Store.Typed;
@@ -7,8 +6,8 @@ namespace Loom.Store.Typed;
 /// Leases for puts with a time to live. Puts that end at about the same time share one. A lease for each put would
 /// double the writes, and a cluster holds only 500,000.
 /// </summary>
-/// <remarks>Each view of a user has its own: a user may use a lease only with rights to all of its keys.</remarks>
-internal sealed class SharedLeases(ILoomStore store)
+/// <remarks>Each user has its own: a user may use a lease only with rights to all of its keys.</remarks>
+internal sealed class SharedLeases
 {
     /// <summary>The keys of a lease are deleted in one step, for which all writes wait.</summary>
     public const int MaxPuts = 1000;
@@ -18,20 +17,18 @@ internal sealed class SharedLeases(ILoomStore store)
 
     private const int MaxTries = 3;
 
-    private static readonly ConditionalWeakTable<ILoomStore, SharedLeases> OfStores = [];
+    private static readonly PerUser<SharedLeases> OfUsers = new(static () => new SharedLeases());
 
     private readonly Lock gate = new();
     private readonly List<Shared> known = [];
-    private readonly long began = store.Time.GetTimestamp();
-
-    public static SharedLeases Of(ILoomStore store) => OfStores.GetValue(store, static own => new SharedLeases(own));
 
     /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
     /// <remarks>
     /// Only writes to the same <paramref name="map"/> share a lease; the empty name stands for plain keys. An update puts
     /// index entries under the record's lease, and its user may have rights to that map alone.
     /// </remarks>
-    public async ValueTask<T> WriteAsync<T>(
+    public static async ValueTask<T> WriteAsync<T>(
+        ILoomStore store,
         string map,
         TimeSpan timeToLive,
         Func<long, ValueTask<T>> write,
@@ -39,10 +36,11 @@ internal sealed class SharedLeases(ILoomStore store)
     )
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        SharedLeases leases = OfUsers.Of(store);
         for (int tries = 1; ; tries++)
         {
             ct.ThrowIfCancellationRequested();
-            Shared lease = Take(map, timeToLive.TotalSeconds);
+            Shared lease = leases.Take(store, map, timeToLive.TotalSeconds);
             long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
             try
             {
@@ -51,7 +49,7 @@ internal sealed class SharedLeases(ILoomStore store)
             catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
             {
                 // The lease was revoked, or it ended while the write waited. Nothing was applied.
-                Forget(lease);
+                leases.Forget(lease);
             }
         }
     }
@@ -60,11 +58,11 @@ internal sealed class SharedLeases(ILoomStore store)
     /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
     /// slack away from all others of its map, whatever times the callers ask for.
     /// </summary>
-    private Shared Take(string map, double seconds)
+    private Shared Take(ILoomStore store, string map, double seconds)
     {
         double slack = Math.Max(1, seconds / 100);
-        long clusterTime = ClusterTime();
-        TimeSpan now = store.Time.GetElapsedTime(began);
+        long clusterTime = ClusterTime(store);
+        TimeSpan now = store.Time.GetElapsedTime(0);
         lock (gate)
         {
             Shared? lease = known.FindLast(one =>
@@ -81,7 +79,9 @@ internal sealed class SharedLeases(ILoomStore store)
                     known.RemoveAt(0);
                 }
 
-                known.Add(lease = new Shared(Math.Ceiling(seconds + slack), now, GrantAsync) { Map = map });
+                known.Add(
+                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own)) { Map = map }
+                );
             }
 
             if (++lease.Puts == MaxPuts)
@@ -94,14 +94,14 @@ internal sealed class SharedLeases(ILoomStore store)
     }
 
     /// <summary>No caller's token cancels it: others wait for the same grant. The store's timeout bounds it.</summary>
-    private async Task<long> GrantAsync(Shared lease)
+    private async Task<long> GrantAsync(ILoomStore store, Shared lease)
     {
         try
         {
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
             LeaseGrant grant = await store.Leases.GrantAsync(time).ConfigureAwait(false);
-            long clusterTime = ClusterTime();
+            long clusterTime = ClusterTime(store);
             lock (gate)
             {
                 lease.GrantedAt = clusterTime;
@@ -121,7 +121,7 @@ internal sealed class SharedLeases(ILoomStore store)
         }
     }
 
-    private long ClusterTime()
+    private static long ClusterTime(ILoomStore store)
     {
         RaftNodeStatus raft = store.Status.Raft;
         return Math.Max(raft.LogTime, raft.ClusterTime);

@@ -21,10 +21,16 @@ internal static class TypedFaults
             )
         );
 
-    public static LoomException WrittenTwice(string key) =>
+    public static LoomException AlwaysCompacted() =>
         new(
-            LoomErrorCode.DuplicateKey,
-            $"{LoomError.NameOf(LoomErrorCode.DuplicateKey)}: The transaction writes the record {KeyText.Show(key)} twice. Nothing was applied. Leave one of the writes out."
+            LoomErrorCode.Conflict,
+            "LOOM1091: In each run of the transaction's function, a compaction removed the revision that it read. Nothing was applied. Make the function faster, or keep more history."
+        );
+
+    public static LoomException Overtaken(string key) =>
+        new(
+            LoomErrorCode.Conflict,
+            $"LOOM1091: The shared lease of a put to {KeyText.Show(key)} had ended, and this process has sent a later write of that key. The put was not applied. Put the value again if it is still the newest."
         );
 
     public static LoomException Unreadable(string key, Type type, Exception inner) =>

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Typed;
 
@@ -17,7 +18,7 @@ public static class TypedFenceExtensions
         string key,
         T value,
         CancellationToken cancellationToken = default
-    ) => Writer.Of(store).PutAsync(KeyText.Bytes(key), LoomSerializer.Json<T>().Write(value), 0, cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json<T>().Write(value), cancellationToken);
 
     /// <inheritdoc cref="TypedStoreExtensions.PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
     public static ValueTask<Revision> PutAsync<T>(
@@ -26,7 +27,7 @@ public static class TypedFenceExtensions
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => Writer.Of(store).PutAsync(KeyText.Bytes(key), LoomSerializer.Json(type).Write(value), 0, cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), cancellationToken);
 
     /// <inheritdoc cref="TypedStoreExtensions.PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -95,10 +96,25 @@ public static class TypedFenceExtensions
         CancellationToken cancellationToken = default
     ) => PlainRecords.DeleteAsync(Writer.Of(store), key, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync"/>
+    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
     public static ValueTask<TransactionResult> CommitAsync(
         this FencedStore store,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => Commit.RunAsync(Writer.Of(store), build, cancellationToken);
+    ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
+
+    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public static ValueTask<TransactionResult> CommitAsync(
+        this FencedStore store,
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
+
+    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    public static ValueTask<TransactionResult> CommitAsync(
+        this FencedStore store,
+        Func<TransactionBuilder, ValueTask> build,
+        CancellationToken cancellationToken = default
+    ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
 }

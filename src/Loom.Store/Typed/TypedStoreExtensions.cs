@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Typed;
 
@@ -24,7 +25,7 @@ public static partial class TypedStoreExtensions
         string key,
         T value,
         CancellationToken cancellationToken = default
-    ) => Writer.Of(store).PutAsync(KeyText.Bytes(key), LoomSerializer.Json<T>().Write(value), 0, cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json<T>().Write(value), cancellationToken);
 
     /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
     public static ValueTask<Revision> PutAsync<T>(
@@ -33,7 +34,7 @@ public static partial class TypedStoreExtensions
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => Writer.Of(store).PutAsync(KeyText.Bytes(key), LoomSerializer.Json(type).Write(value), 0, cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), cancellationToken);
 
     /// <summary>
     /// Puts a value as JSON that is deleted after a time; returns its revision. It lives at least so long from the call.
@@ -121,23 +122,40 @@ public static partial class TypedStoreExtensions
     ) => PlainRecords.DeleteAsync(Writer.Of(store), key, cancellationToken);
 
     /// <summary>
-    /// Builds and runs a transaction that may hold updates and records of maps with indexes. If one of those records
-    /// changes meanwhile, nothing is applied, and the transaction is built again.
+    /// Runs a function as one strictly serializable transaction. Its reads see one revision and its own writes. Its
+    /// writes are applied only if nothing that it has read has changed. Otherwise the function runs again.
     /// </summary>
     /// <remarks>
-    /// <paramref name="build"/> may run several times, so it must have no other effects. At most one of its transactions
-    /// is applied. <see cref="TransactionResult.Succeeded"/> is false only if a condition of your own does not hold.
+    /// The function may be async. It may run several times, so it must have no other effects. At most one run is applied.
+    /// A plain read of this store inside it is part of the transaction, and a plain write throws.
     /// Turns and errors are those of <c>UpdateAsync</c>.
     /// </remarks>
+    /// <returns><see cref="TransactionResult.Succeeded"/> is false only if a condition of your own does not hold.</returns>
+    /// <exception cref="LoomException">TooManyOperations: the function has read more than 10,000 keys and ranges.</exception>
     public static ValueTask<TransactionResult> CommitAsync(
         this ILoomStore store,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => Commit.RunAsync(Writer.Of(store), build, cancellationToken);
+    ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
+
+    /// <inheritdoc cref="CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public static ValueTask<TransactionResult> CommitAsync(
+        this ILoomStore store,
+        Func<TransactionBuilder, Task> build,
+        CancellationToken cancellationToken = default
+    ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
+
+    /// <inheritdoc cref="CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    public static ValueTask<TransactionResult> CommitAsync(
+        this ILoomStore store,
+        Func<TransactionBuilder, ValueTask> build,
+        CancellationToken cancellationToken = default
+    ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
 
     /// <summary>An id that no other call for this key gets, in any process. The first is 1.</summary>
     /// <remarks>
-    /// One write reserves 100 ids for this store object, so most calls need no network. Ids have gaps, and their order
+    /// One write reserves 100 ids for this process and user, so most calls need no network. Ids have gaps, and their order
     /// between processes says nothing. The key holds the largest reserved id: never delete or lower it. After any error
     /// it is safe to call again.
     /// </remarks>
@@ -154,5 +172,5 @@ public static partial class TypedStoreExtensions
         string key,
         int blockSize,
         CancellationToken cancellationToken = default
-    ) => IdBlocks.Of(Writer.Of(store).Store).NextAsync(key, blockSize, cancellationToken);
+    ) => IdBlocks.NextAsync(Writer.Of(store).Store, key, blockSize, cancellationToken);
 }

@@ -6,15 +6,14 @@ using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 namespace Loom.Store;
 
 /// <summary>
-/// Typed writes in a transaction. Each counts as one operation. A transaction may write a record once, and may not move
-/// a unique value from one record to another. Values are not split into chunks here.
+/// Typed reads and writes in a transaction. Each write counts as one operation. Values are not split into chunks here.
 /// </summary>
 /// <remarks>
-/// An update, and a put or delete on a map with indexes, read the old value. They need
-/// <see cref="TypedStoreExtensions.CommitAsync"/>, and throw <see cref="InvalidOperationException"/> elsewhere. The fence
-/// of the transaction counts, not that of the map.
+/// Reads need <c>CommitAsync</c>, <c>CompleteAsync</c> or <c>HeartbeatAsync</c>, and throw
+/// <see cref="InvalidOperationException"/> elsewhere. So do an update, and a put or delete on a map with indexes: they
+/// read the old value. The store and the fence of the transaction count, not those of the map.
 /// </remarks>
-public static class TypedTransactionExtensions
+public static partial class TypedTransactionExtensions
 {
     /// <summary>Puts a value as JSON, with a lease or without (0).</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -118,20 +117,19 @@ public static class TypedTransactionExtensions
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
         Checked(builder).When(Conditions.ModRevision(map.Layout.KeyOf(id)) == expected);
-        if (Commit.Of(builder) is not null || map.Layout.IndexesForWrite().Count == 0)
+        if (builder.Reads is not null || map.Layout.IndexesForWrite().Count == 0)
         {
             return builder.Put(map, key, value);
         }
 
-        SeenRecord<TKey, TValue> seen = new(map.Layout, map.Store, id);
+        SeenRecord<TKey, TValue> seen = new(map.Layout, new Reader(map.Store), id);
         Transaction write = Whole(map.Layout, id, seen.Put(value, map.Layout.Serializer.Write(value), 0));
         foreach (Compare condition in write.Compares)
         {
             builder.When(condition);
         }
 
-        // Nested under the same conditions: after Otherwise(), the write would break the indexes without them.
-        return builder.Add(Commit.OrRefuse(map.Layout.RecordPrefix + id, write));
+        return builder.Nested(write with { Compares = [] });
     }
 
     private static TransactionBuilder Update<T>(
@@ -142,8 +140,8 @@ public static class TypedTransactionExtensions
     )
     {
         ArgumentNullException.ThrowIfNull(update);
-        Commit commit = Commit.Require(builder, "An update");
-        return commit.Add(builder, key, PlainRecords.PlanUpdate(commit.Store, key, update, serializer).Write);
+        Reader reader = Reader.Of(builder, "An update");
+        return builder.Add(PlainRecords.PlanUpdate(reader, key, update, serializer).Write.Success[0]);
     }
 
     private static TransactionBuilder AddBlind<TKey, TValue>(
@@ -161,9 +159,11 @@ public static class TypedTransactionExtensions
         Func<SeenRecord<TKey, TValue>, RecordPlan> decide
     )
     {
-        Commit commit = Commit.Require(builder, what);
+        Reader reader = Reader.Of(builder, what);
         string id = map.IdOf(key);
-        return commit.Add(builder, map.RecordPrefix + id, Whole(map, id, decide(new(map, commit.Store, id))));
+
+        // The plan's conditions are left out: the transaction protects the reads that they rest on.
+        return builder.Nested(Whole(map, id, decide(new(map, reader, id))) with { Compares = [] });
     }
 
     private static Transaction Whole<TKey, TValue>(MapLayout<TKey, TValue> map, string id, RecordPlan plan) =>

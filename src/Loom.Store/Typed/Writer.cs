@@ -3,6 +3,8 @@ namespace Loom.Store.Typed;
 /// <summary>Where typed writes go: to the store, or through a fence on it. Reads and leases need no fence.</summary>
 internal readonly record struct Writer(ILoomStore Store, FencedStore? Fence)
 {
+    public WriteOrder Order => WriteOrder.Of(Store);
+
     public static Writer Of(ILoomStore store)
     {
         ArgumentNullException.ThrowIfNull(store);

@@ -16,6 +16,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
     private readonly Lock gate = new();
     private readonly LoomOptions options;
     private readonly ConsensusLoop loop;
+    private readonly WritesInFlight writes;
     private readonly TestClock clock;
     private readonly MemberDisk[] disks;
     private readonly Dictionary<MemberDisk, RunningMember> running = [];
@@ -25,7 +26,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
     {
         this.options = Checked(options);
         loop = new ConsensusLoop(this.options.ToRaft(), datacenters.Count);
-        clock = new TestClock(start ?? DefaultStart, gate, loop.Pass);
+        writes = new WritesInFlight(gate);
+        clock = new TestClock(start ?? DefaultStart, gate, Pass);
         Time = new ProcessTime(clock);
         Member[] members = [.. datacenters.Select(Voter)];
         Configuration initial = new(PlacementGoal.Majority, members, []) { FeatureLevel = FeatureLevel.Newest };
@@ -93,6 +95,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
         RunningMember[] last;
         lock (gate)
         {
+            writes.Execute();
             disposed = true;
             last = [.. running.Values];
             running.Clear();
@@ -130,8 +133,14 @@ internal sealed class MemoryCluster : IAsyncDisposable
         {
             LoomOptions own = options.Copy();
             own.Name = own.Datacenter = member.Disk.Member.Datacenter;
-            running.Add(member.Disk, new RunningMember(member, loop, clock, own));
+            running.Add(member.Disk, new RunningMember(member, loop, writes, clock, own));
         }
+    }
+
+    private long Pass(long ticks)
+    {
+        writes.Execute();
+        return loop.Pass(ticks);
     }
 
     private MemberDisk Find(string datacenter) =>
@@ -157,6 +166,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
     {
         lock (gate)
         {
+            writes.Execute();
             return disposed
                 ? throw new ObjectDisposedException(null, "The test store or test cluster is disposed of.")
                 : act();

@@ -10,8 +10,8 @@ using Loom.Testing.Clock;
 
 namespace Loom.Testing.Cluster;
 
-/// <summary>What a store calls in place of <see cref="RaftNode"/>. Calls take turns, and each runs to its end.</summary>
-internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Lock gate) : IRaftNode
+/// <summary>What a store calls in place of <see cref="RaftNode"/>. Calls take turns, in the order in which they were made.</summary>
+internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, WritesInFlight writes, Lock gate) : IRaftNode
 {
     /// <summary>The next write of the application leaves this member, and then the member is cut off.</summary>
     public bool CutsDuringNextWrite { get; set; }
@@ -53,9 +53,14 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Lock 
         ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
 
         // A renewal never leaves its thread: the next one would queue behind it, while the clock moves on.
-        return CommandWriter.KindOf(payload.Span) == CommandKind.LeaseRenew
-            ? new(Call(() => loop.Propose(member, payload, priority), cancellationToken))
-            : CallAsync(() => Write(payload, priority), cancellationToken);
+        if (CommandWriter.KindOf(payload.Span) == CommandKind.LeaseRenew)
+        {
+            return new(Call(() => loop.Propose(member, payload, priority), cancellationToken));
+        }
+
+        return cancellationToken.IsCancellationRequested || TestTimer.KeepsThread()
+            ? new(Call(() => Write(payload, priority), cancellationToken))
+            : new(writes.Send(() => RunIfAlive(() => Write(payload, priority))));
     }
 
     public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
@@ -169,13 +174,16 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Lock 
     {
         lock (gate)
         {
-            return cancellationToken.IsCancellationRequested ? throw CallErrors.CancelledBefore()
-                : member.IsDead ? throw CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
-                : member.Board.Status.Failure is { } failure
-                    ? throw CallErrors.Of(RaftErrorCode.Failed, WriteOutcome.NotApplied, failure)
-                : call();
+            writes.Execute();
+            return cancellationToken.IsCancellationRequested ? throw CallErrors.CancelledBefore() : RunIfAlive(call);
         }
     }
+
+    private T RunIfAlive<T>(Func<T> call) =>
+        member.IsDead ? throw CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
+        : member.Board.Status.Failure is { } failure
+            ? throw CallErrors.Of(RaftErrorCode.Failed, WriteOutcome.NotApplied, failure)
+        : call();
 
     private PeerStatus PeerOf(MemberId id, RaftNodeStatus status) =>
         (status.Peers.FirstOrDefault(peer => peer.Id == id) ?? new PeerStatus(id, false, 0, double.NaN, 0)) with

@@ -12,10 +12,16 @@ internal sealed class RunningMember : IAsyncDisposable
     private readonly StoreReplica replica;
     private readonly List<LoomTestProcess> processes = [];
 
-    public RunningMember(SteppedMember member, ConsensusLoop loop, TestClock clock, LoomOptions options)
+    public RunningMember(
+        SteppedMember member,
+        ConsensusLoop loop,
+        WritesInFlight writes,
+        TestClock clock,
+        LoomOptions options
+    )
     {
         (this.member, this.clock) = (member, clock);
-        Node = new MemoryNode(member, loop, clock.Gate);
+        Node = new MemoryNode(member, loop, writes, clock.Gate);
         replica = new StoreReplica(Node, member.Machine, options, time: new DutyTime(clock));
         Store = StartProcess().Store;
     }

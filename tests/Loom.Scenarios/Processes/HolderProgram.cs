@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Loom.Raft;
+using Loom.Scenarios.Transactions;
 using Loom.Store;
 
 namespace Loom.Scenarios.Processes;
@@ -17,6 +18,11 @@ internal static class HolderProgram
 
     public static async Task<int> Main(string[] arguments)
     {
+        if (arguments is [TransactionProgram.Role, string member, string data, string peers])
+        {
+            return await TransactionProgram.RunAsync(member, data, peers);
+        }
+
         if (arguments is not ["holder", string name, string directory, string ports, string seconds, string fenced])
         {
             await Console.Error.WriteLineAsync("This is a test program: dotnet test tests/Loom.Scenarios.");

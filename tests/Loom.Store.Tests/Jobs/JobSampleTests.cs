@@ -71,9 +71,10 @@ internal sealed class JobSampleTests
         await store.PutAsync("stock/apple", new Item("apple", Count: 10));
         LoomJobs mail = new(store, "mail");
 
-        await store.CommitAsync(t =>
+        await store.CommitAsync(async t =>
         {
-            t.Update<Item>("stock/apple", old => old! with { Count = old.Count - 1 });
+            Item? apple = await t.GetAsync<Item>("stock/apple"); // if it changes before the commit, this runs again
+            t.Put("stock/apple", apple! with { Count = apple.Count - 1 });
             mail.Enqueue(t, "ann@example.com"); // both or neither; a worker in any datacenter sends it
         });
         // end
@@ -115,7 +116,7 @@ internal sealed class JobSampleTests
             t.Update<int>("count", n => n + 1);
             if (++builds == 1)
             {
-                test.Store.PutAsync("count", 10).AsTask().GetAwaiter().GetResult();
+                Typed.Shop.Outside(async () => await test.Store.PutAsync("count", 10));
             }
         });
         Assert.That((builds, test.Store.Get<int>("count")), Is.EqualTo((2, 11)));

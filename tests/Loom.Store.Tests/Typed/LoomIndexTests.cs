@@ -99,10 +99,7 @@ internal sealed class LoomIndexTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomMap<int, User> map = new Users(store).Map;
-        Assert.That(
-            async () => await store.CommitAsync(t => t.Put(map, 1, new User("a", 1)).Delete(map, 1)),
-            Refused(LoomErrorCode.DuplicateKey)
-        );
+        await store.CommitAsync(t => t.Put(map, 1, new User("a", 1)).Delete(map, 1));
         Assert.That(store.RawKeys(), Is.Empty);
     }
 
@@ -213,9 +210,9 @@ internal sealed class LoomIndexTests
                     }
                 );
             }
-            catch (LoomException fault) when (fault.Code is LoomErrorCode.UniqueViolation or LoomErrorCode.DuplicateKey)
+            catch (LoomException fault) when (fault.Code is LoomErrorCode.UniqueViolation)
             {
-                // The email is taken, or would move between the two records of one transaction.
+                // The email is taken.
             }
         }
     }

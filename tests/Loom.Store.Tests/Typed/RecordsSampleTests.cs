@@ -38,9 +38,16 @@ internal sealed partial class RecordsSampleTests
         LoomJobs shipping = new(store, "shipping");
         long next = await store.NextIdAsync("ids/order", ct);
         await store.CommitAsync(
-            t =>
+            async t =>
             {
-                t.Update<Item>("stock/apple", old => old! with { Count = old.Count - 2 });
+                Item? stock = await t.GetAsync<Item>("stock/apple");
+                long open = await t.Query(byCustomer.EqualTo("ann")).CountAsync(ct);
+                if (stock is not { Count: >= 2 } || open >= 5)
+                {
+                    throw new InvalidOperationException("The order cannot be taken.");
+                }
+
+                t.Put("stock/apple", stock with { Count = stock.Count - 2 });
                 t.Put(orders, next, new Order("ann", 3m));
                 shipping.Enqueue(t, "2 apples"u8.ToArray(), new JobOptions { Key = $"order-{next}" });
             },

@@ -57,6 +57,18 @@ internal static class Shop
         await store.Replica.ProposeAsync(new LeaseExpireCommand(node.Status.Term, leases), CancellationToken.None);
     }
 
+    /// <summary>Runs an action to its end, as a caller that has no part in the running transaction.</summary>
+    public static void Outside(Func<Task> action)
+    {
+        Task running;
+        using (ExecutionContext.SuppressFlow())
+        {
+            running = Task.Run(action);
+        }
+
+        running.GetAwaiter().GetResult();
+    }
+
     /// <summary>Runs an action once, right before the next transaction of a process.</summary>
     public static ILoomStore BeforeFirstTransaction(ILoomStore store, Func<Task> action)
     {
@@ -68,6 +80,39 @@ internal static class Shop
                 action().GetAwaiter().GetResult();
             }
         });
+    }
+}
+
+/// <summary>A map with two indexes, as one process has it.</summary>
+internal sealed class People
+{
+    public People(ILoomStore store)
+    {
+        Store = store;
+        Map = new LoomMap<int, User>(store, "people", Shop.SmallChunks);
+        ByEmail = Map.AddIndex("email", user => user.Email, unique: true);
+        ByAge = Map.AddIndex("age", user => user.Age);
+    }
+
+    public ILoomStore Store { get; }
+
+    public LoomMap<int, User> Map { get; }
+
+    public LoomIndex<string, int, User> ByEmail { get; }
+
+    public LoomIndex<int, int, User> ByAge { get; }
+
+    /// <summary>The key "n" is 1. The records 10 to 50 have the age 1, and 30 is in chunks.</summary>
+    public static async Task<People> FillAsync(ILoomStore store)
+    {
+        People people = new(store);
+        await store.PutAsync("n", 1);
+        for (int key = 10; key <= 50; key += 10)
+        {
+            await people.Map.PutAsync(key, new User($"u{key}", 1, new string('x', key == 30 ? 600 : 0)));
+        }
+
+        return people;
     }
 }
 

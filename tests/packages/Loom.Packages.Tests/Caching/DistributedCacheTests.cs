@@ -273,6 +273,26 @@ internal sealed class DistributedCacheTests
         Assert.That((Cache.GetString("a"), Cache.GetString("b")), Is.EqualTo(("1", "2")));
     }
 
+    [Test]
+    public async Task Writes_to_a_key_keep_their_order_although_a_set_first_needs_a_lease()
+    {
+        await Task.WhenAll(Cache.SetStringAsync("removed", "1", For(Hour)), Cache.RemoveAsync("removed"));
+        await Task.WhenAll(Cache.SetStringAsync("set", "1", For(Hour * 9)), Cache.SetStringAsync("set", "2"));
+        Assert.That((Cache.GetString("removed"), Cache.GetString("set")), Is.EqualTo(((string?)null, "2")));
+
+        await Task.WhenAll(Enumerable.Range(1, 500).Select(i => Cache.SetStringAsync("busy", $"{i}", For(Hour * i))));
+        Assert.That(Cache.GetString("busy"), Is.EqualTo("500"));
+    }
+
+    [Test]
+    public async Task A_removal_holds_when_the_set_behind_it_fails()
+    {
+        Task[] writes = [Cache.SetStringAsync("a", "1", For(Hour)), Cache.RemoveAsync("a")];
+        await Assert.ThatAsync(() => Cache.SetAsync("a", new byte[2 << 20]), Throws.InstanceOf<LoomException>());
+        await Task.WhenAll(writes);
+        Assert.That(Cache.Get("a"), Is.Null);
+    }
+
     private static DistributedCacheEntryOptions For(TimeSpan lifetime) =>
         new() { AbsoluteExpirationRelativeToNow = lifetime };
 }

@@ -1,0 +1,220 @@
+using Loom.Store.Transactions;
+
+namespace Loom.Store;
+
+/// <summary>
+/// The reads of one run of a transaction's function. All see the revision of the first one, and the function's own
+/// writes. Each is noted for the commit (X1, X2). While the function runs, <see cref="Current"/> follows its awaits,
+/// so that a store can send its plain reads here. Safe from any thread.
+/// </summary>
+internal sealed class TransactionReads(ILoomStore store)
+{
+    private static readonly AsyncLocal<TransactionReads?> Running = new();
+
+    /// <summary>This thread reads the store for a transaction, and the store must not send that read back.</summary>
+    [ThreadStatic]
+    private static bool isFetching;
+
+    private volatile bool hasEnded;
+
+    /// <summary>The run whose function is the caller. A task that the function has left behind belongs to none.</summary>
+    public static TransactionReads? Current => Running.Value is { hasEnded: false } reads && !isFetching ? reads : null;
+
+    public ILoomStore Store => store;
+
+    /// <summary>Guards this object and its builder: the function may use both from several tasks.</summary>
+    public Lock Gate { get; } = new();
+
+    public ReadSet Set { get; } = new();
+
+    /// <summary>The operations of the branch that the function is building.</summary>
+    public IReadOnlyList<Operation> Writes { get; set; } = [];
+
+    /// <summary>The revision of all reads; 0: there was none yet.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>A read was tried, so what the function did may rest on a replica that is behind.</summary>
+    public bool HasRead { get; private set; }
+
+    /// <summary>A read found its revision compacted. The run does not count, even if the function caught the error.</summary>
+    public bool IsCompacted { get; private set; }
+
+    /// <summary>A plain write was refused. The commit fails too, because the function may not have awaited that write.</summary>
+    public bool TriedToWrite { get; private set; }
+
+    /// <summary>Until the calling async method returns, its calls belong to this run, or with null to none.</summary>
+    public static void Enter(TransactionReads? reads) => Running.Value = reads;
+
+    /// <summary>Refuses a write that a function makes beside its transaction.</summary>
+    public static void ThrowIfInside(ILoomStore written)
+    {
+        if (Current is { } reads && reads.IsOn(written))
+        {
+            reads.TriedToWrite = true;
+            throw TransactionErrors.WritesDirectly();
+        }
+    }
+
+    public void End()
+    {
+        lock (Gate)
+        {
+            hasEnded = true;
+        }
+    }
+
+    public void ThrowIfEnded()
+    {
+        if (hasEnded)
+        {
+            throw TransactionErrors.Ended();
+        }
+    }
+
+    /// <summary>The revision of the reads, which is <paramref name="now"/> if there was none yet.</summary>
+    public Revision Pin(ILoomStore source, Revision now)
+    {
+        lock (Gate)
+        {
+            Begin(source);
+            return new Revision(Revision = Revision == 0 ? now.Number : Revision);
+        }
+    }
+
+    public KeyValue? Get(ILoomStore source, ReadOnlyMemory<byte> key) =>
+        Range(source, new RangeQuery(KeyRange.Single(key))).Pairs is [{ } pair] ? pair : null;
+
+    /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
+    /// <param name="query">With a limit, the read ends one key later, and the count includes no key behind that.</param>
+    public RangeResult Range(ILoomStore source, RangeQuery query)
+    {
+        lock (Gate)
+        {
+            Begin(source);
+            if (query.Revision > 0 && Revision == 0)
+            {
+                Revision = Fetch(source, new(KeyRange.Single(query.Range.Start)) { CountOnly = true }).Revision.Number;
+            }
+
+            // History cannot change, so it needs no condition.
+            return query.Revision > Revision ? throw TransactionErrors.Unprotected("a read of a later revision")
+                : query.Revision > 0 && query.Revision < Revision ? Fetch(source, query)
+                : IsInKeyOrder(query) ? Read(source, query)
+                : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
+        }
+    }
+
+    private static bool IsInKeyOrder(RangeQuery query) =>
+        query.SortTarget == SortTarget.Key
+        && (query.MinModRevision | query.MaxModRevision | query.MinCreateRevision | query.MaxCreateRevision) == 0;
+
+    private static RangeResult Fetch(ILoomStore source, RangeQuery query)
+    {
+        isFetching = true;
+        try
+        {
+            return source.Range(query);
+        }
+        finally
+        {
+            isFetching = false;
+        }
+    }
+
+    /// <summary>The part of the range that a read with a limit has seen.</summary>
+    private static KeyRange Seen(RangeQuery query, RangeResult stored) =>
+        !stored.More ? query.Range
+        : query.SortOrder == SortOrder.Descend ? query.Range with { Start = stored.Pairs[^1].Key }
+        : query.Range with { End = (byte[])[.. stored.Pairs[^1].Key.Span, 0] };
+
+    private static RangeResult Shape(RangeQuery query, IReadOnlyList<KeyValue> pairs, long revision)
+    {
+        bool more = !query.CountOnly && query.Limit > 0 && pairs.Count > query.Limit;
+        long count = more ? query.Limit + 1 : pairs.Count;
+        pairs =
+            query.CountOnly ? []
+            : more ? [.. pairs.Take((int)query.Limit)]
+            : pairs;
+        return new RangeResult(
+            new Revision(revision),
+            query.KeysOnly ? [.. pairs.Select(pair => pair with { Value = default })] : pairs,
+            more,
+            count
+        );
+    }
+
+    private bool IsOn(ILoomStore other) =>
+        ReferenceEquals(store, other)
+        || (store is LoomStore own && other is LoomStore view && own.Replica == view.Replica);
+
+    private void Begin(ILoomStore source)
+    {
+        ThrowIfEnded();
+        HasRead = true;
+        if (!IsOn(source))
+        {
+            throw TransactionErrors.Unprotected("a read of another store");
+        }
+    }
+
+    private RangeResult Read(ILoomStore source, RangeQuery query)
+    {
+        Operation[] writes = OwnWrites.Within(query.Range, Writes);
+
+        // One key more than the limit tells whether there are more. Own deletes may hide some of those that are read.
+        long limit = ReadSet.MaxConditions + 1;
+        if (query is { CountOnly: false, Limit: > 0 } && OwnWrites.MostDeleted(writes) is { } deleted)
+        {
+            limit = Math.Min(limit, Math.Min(query.Limit, limit) + 1 + deleted);
+        }
+
+        RangeResult stored = FetchPinned(
+            source,
+            query with
+            {
+                Revision = Revision,
+                Limit = limit,
+                CountOnly = false,
+                KeysOnly = query.KeysOnly || query.CountOnly,
+            }
+        );
+        KeyRange seen = Seen(query, stored);
+        if (Set.Count <= ReadSet.MaxConditions)
+        {
+            Set.AddRange(seen, stored.Pairs, Revision);
+        }
+
+        if (Set.Count > ReadSet.MaxConditions)
+        {
+            throw TransactionErrors.TooManyReads();
+        }
+
+        if (writes.Length == 0)
+        {
+            return Shape(query, stored.Pairs, Revision);
+        }
+
+        List<KeyValue> pairs = OwnWrites.Apply(writes, seen, stored.Pairs);
+        if (query.SortOrder == SortOrder.Descend)
+        {
+            pairs.Reverse();
+        }
+
+        return Shape(query, pairs, Revision);
+    }
+
+    private RangeResult FetchPinned(ILoomStore source, RangeQuery query)
+    {
+        try
+        {
+            RangeResult stored = Fetch(source, query);
+            Revision = Revision == 0 ? stored.Revision.Number : Revision;
+            return stored;
+        }
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.Compacted)
+        {
+            IsCompacted = true;
+            throw;
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Transactions;
+
+/// <summary>
+/// The store takes one write for each key of a transaction. A function that sees its own writes may write a key again,
+/// so only the last one is sent. Each operation keeps its place, so the results still match the caller's operations.
+/// </summary>
+internal static class LastWrites
+{
+    private static readonly NestedOperation Nothing = new(new Transaction([], [], []));
+
+    public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
+    {
+        // A read between two writes would miss the first. Such a branch goes as it is, and the store checks it.
+        if (branch.Count < 2 || Unconditional(branch).Any(Reads))
+        {
+            return branch;
+        }
+
+        List<Operation> writes = [.. Unconditional(branch)];
+        for (int later = 1; later < writes.Count; later++)
+        {
+            for (int earlier = 0; earlier < later; earlier++)
+            {
+                (writes[earlier], writes[later]) = Resolve(writes[earlier], writes[later]);
+            }
+        }
+
+        return Replace(branch, new Queue<Operation>(writes));
+    }
+
+    private static bool Reads(Operation operation) =>
+        operation is RangeOperation or PutOperation { PreviousPair: true } or DeleteOperation { PreviousPairs: true };
+
+    private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
+        (earlier, later) switch
+        {
+            (PutOperation old, PutOperation put) when old.Key.Span.SequenceEqual(put.Key.Span) => (
+                Nothing,
+                Merge(old, put)
+            ),
+            (PutOperation old, DeleteOperation delete) when delete.Range.Contains(old.Key.Span) => (Nothing, later),
+            (_, PutOperation { IgnoreValue: false, IgnoreLease: false } put) => (Spare(earlier, put.Key), later),
+            _ => (earlier, later),
+        };
+
+    private static PutOperation Merge(PutOperation old, PutOperation put) =>
+        put with
+        {
+            Value = put.IgnoreValue ? old.Value : put.Value,
+            IgnoreValue = put.IgnoreValue && old.IgnoreValue,
+            Lease = put.IgnoreLease ? old.Lease : put.Lease,
+            IgnoreLease = put.IgnoreLease && old.IgnoreLease,
+        };
+
+    /// <summary>Takes a key out of a delete, or out of the pieces that are left of one.</summary>
+    private static Operation Spare(Operation earlier, ReadOnlyMemory<byte> key) =>
+        earlier switch
+        {
+            DeleteOperation delete when delete.Range.Contains(key.Span) => Pieces(Around(delete, key)),
+            NestedOperation { Transaction: { Compares: [], Success: [_, ..] pieces } } => Pieces(
+                pieces.SelectMany(piece => Around((DeleteOperation)piece, key))
+            ),
+            _ => earlier,
+        };
+
+    private static NestedOperation Pieces(IEnumerable<DeleteOperation> pieces) => new(new([], [.. pieces], []));
+
+    private static IEnumerable<DeleteOperation> Around(DeleteOperation delete, ReadOnlyMemory<byte> key)
+    {
+        KeyRange range = delete.Range;
+        if (!range.Contains(key.Span))
+        {
+            yield return delete;
+        }
+        else if (!range.IsSingle)
+        {
+            if (!key.Span.SequenceEqual(range.Start.Span))
+            {
+                yield return new(range with { End = key });
+            }
+
+            yield return new(range with { Start = (byte[])[.. key.Span, 0] });
+        }
+    }
+
+    /// <summary>The operations in their order. A nested transaction with conditions counts as one.</summary>
+    private static IEnumerable<Operation> Unconditional(IReadOnlyList<Operation> branch) =>
+        branch.SelectMany(operation =>
+            operation is NestedOperation { Transaction: { Compares: [] } nested }
+                ? Unconditional(nested.Success)
+                : [operation]
+        );
+
+    private static Operation[] Replace(IReadOnlyList<Operation> branch, Queue<Operation> writes) =>
+        [
+            .. branch.Select(operation =>
+                operation is NestedOperation { Transaction: { Compares: [] } nested }
+                    ? new NestedOperation(nested with { Success = Replace(nested.Success, writes) })
+                    : writes.Dequeue()
+            ),
+        ];
+}

@@ -1,0 +1,70 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Transactions;
+
+/// <summary>
+/// What one run of a transaction's function has read, as conditions that hold exactly while it is unchanged (X1).
+/// A key has its own condition, which also notices its deletion. A range has one more, which notices a new key.
+/// </summary>
+internal sealed class ReadSet
+{
+    /// <summary>The conditions travel in the log entry, and all writes wait while they are checked.</summary>
+    public const int MaxConditions = 10_000;
+
+    /// <summary>A read of this revision makes the store refuse a transaction (FutureRevision), on every replica.</summary>
+    private const long Never = long.MaxValue;
+
+    // A nested list takes its length from the 128 operations of the lists around it, but its siblings share nothing.
+    // With these widths, the most conditions take 8 + 6 * 4 = 32.
+    private const int ConditionsInLeaf = 8;
+    private const int Branches = 4;
+
+    private readonly Dictionary<KeyRange, Compare> conditions = [];
+
+    public int Count => conditions.Count;
+
+    public Dictionary<KeyRange, Compare>.ValueCollection Conditions => conditions.Values;
+
+    /// <summary>The key had this mod revision; 0: it was absent.</summary>
+    public void AddKey(ReadOnlyMemory<byte> key, long modRevision) =>
+        Add(KeyRange.Single(key.ToArray()), CompareResult.Equal, modRevision);
+
+    /// <summary>These were all pairs of the range at the revision.</summary>
+    public void AddRange(KeyRange range, IReadOnlyList<KeyValue> pairs, long revision)
+    {
+        if (range.IsSingle)
+        {
+            AddKey(range.Start, pairs is [{ } found] ? found.ModRevision : 0);
+        }
+        else if (!range.IsEmpty())
+        {
+            Add(new KeyRange(range.Start.ToArray(), range.End.ToArray()), CompareResult.Less, revision + 1);
+            foreach (KeyValue pair in pairs)
+            {
+                AddKey(pair.Key, pair.ModRevision);
+            }
+        }
+    }
+
+    /// <summary>One operation that does nothing while all conditions hold, and else refuses the whole transaction.</summary>
+    public Operation Guard()
+    {
+        Operation[] level = [.. Conditions.Chunk(ConditionsInLeaf).Select(RefuseUnless)];
+        while (level.Length > 1)
+        {
+            level = [.. level.Chunk(Branches).Select(some => new NestedOperation(new([], some, [])))];
+        }
+
+        return level[0];
+    }
+
+    private static NestedOperation RefuseUnless(Compare[] some)
+    {
+        // The key of a condition, because the caller may read it.
+        RangeQuery refusal = new(KeyRange.Single(some[0].Range.Start)) { Revision = Never, CountOnly = true };
+        return new(new Transaction(some, [], [new RangeOperation(refusal)]));
+    }
+
+    private void Add(KeyRange range, CompareResult result, long revision) =>
+        conditions.TryAdd(range, new Compare(range, CompareTarget.Mod, result, revision));
+}

@@ -1,0 +1,169 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Loom.Store;
+
+namespace Loom.Scenarios.Transactions;
+
+/// <summary>
+/// Random transactions on a small map with an index. One that writes also puts its own record under <c>NAME/log/</c>.
+/// So the store tells which transactions of a killed process were applied.
+/// </summary>
+internal sealed class RandomTransactions
+{
+    private const int Keys = 12;
+    private const int Groups = 3;
+    private const int Callers = 3;
+
+    private static readonly StepKind[] Kinds = [.. Enum.GetValues<StepKind>(), StepKind.Get];
+
+    private readonly ILoomStore store;
+    private readonly string name;
+    private readonly Anomaly seeded;
+    private readonly LoomMap<int, Row> rows;
+    private readonly LoomIndex<int, int, Row> byGroup;
+
+    public RandomTransactions(ILoomStore store, string name, Anomaly seeded)
+    {
+        (this.store, this.name, this.seeded) = (store, name, seeded);
+        rows = new LoomMap<int, Row>(store, name);
+        byGroup = rows.AddIndex("group", row => row.Group);
+    }
+
+    /// <summary>Prints each acknowledged transaction as a line of JSON, until it is stopped.</summary>
+    public Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => Task.Run(() => CallAsync(stop), CancellationToken.None)));
+
+    private static List<Step> Plan(Random random)
+    {
+        List<Step> steps = [];
+        for (int count = random.Next(2, 6); steps.Count < count; )
+        {
+            (StepKind kind, int key) = (random.GetItems(Kinds, 1)[0], random.Next(Keys));
+            int number = kind is StepKind.Put or StepKind.Index ? random.Next(Groups) : random.Next(key + 1, Keys + 1);
+            steps.Add(new Step(kind, key, number, []));
+            if (kind == StepKind.Get && random.Next(2) == 0)
+            {
+                steps.Add(new Step(StepKind.Put, key, random.Next(Groups), []));
+            }
+        }
+
+        return steps;
+    }
+
+    private async Task CallAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            TransactionRecord record = new(
+                Guid.NewGuid().ToString("N"),
+                [.. Plan(Random.Shared)],
+                Stopwatch.GetTimestamp()
+            );
+            try
+            {
+                TransactionResult result = await store.CommitAsync(
+                    async t => record = await RunAsync(t, record),
+                    CancellationToken.None
+                );
+                record = record with { Ended = Stopwatch.GetTimestamp(), Revision = result.Revision.Number };
+                await Console.Out.WriteLineAsync($"{name} {JsonSerializer.Serialize(record)}");
+            }
+            catch (LoomException exception)
+            {
+                await Console.Out.WriteLineAsync($"failed: {exception.Message}");
+                await Task.Delay(50, CancellationToken.None);
+            }
+        }
+    }
+
+    private async Task<TransactionRecord> RunAsync(TransactionBuilder t, TransactionRecord plan)
+    {
+        List<Step> done = [];
+        foreach (Step step in plan.Steps)
+        {
+            string[] seen = [];
+            if (step.Kind == StepKind.Put)
+            {
+                t.Put(rows, step.Key, new Row(step.Number, $"{plan.Id}.{done.Count}"));
+            }
+            else if (step.Kind == StepKind.Delete)
+            {
+                t.Delete(rows, step.Key);
+            }
+            else
+            {
+                // Both ways to read: through the transaction, and plainly.
+                seen =
+                    done.Count == 0 && IsLeftOpen(step, plan)
+                        ? await ReadUnprotectedAsync(t, step)
+                        : await ReadAsync(Random.Shared.Next(2) == 0 ? t : null, step);
+            }
+
+            done.Add(step with { Seen = seen });
+            await Task.Yield();
+        }
+
+        TransactionRecord record = plan with { Steps = [.. done] };
+        if (record.Writes)
+        {
+            t.Put($"{name}/log/{plan.Id}", record);
+        }
+
+        return record;
+    }
+
+    private bool IsLeftOpen(Step first, TransactionRecord plan) =>
+        seeded
+        == (
+            first.Kind != StepKind.Get ? Anomaly.Phantom
+            : plan.Steps.Any(step => step.Writes && step.Key == first.Key) ? Anomaly.LostUpdate
+            : Anomaly.WriteSkew
+        );
+
+    /// <summary>The seeded fault. Of a range it protects the records that it has found, and not the gaps between them.</summary>
+    private async Task<string[]> ReadUnprotectedAsync(TransactionBuilder t, Step step)
+    {
+        Task<string[]> outside;
+        using (ExecutionContext.SuppressFlow())
+        {
+            outside = Task.Run(() => ReadAsync(null, step));
+        }
+
+        string[] seen = await outside;
+        await Task.Delay(5);
+        if (step.Kind is StepKind.Get or StepKind.Count)
+        {
+            return seen;
+        }
+
+        List<string> again = [];
+        foreach (string found in seen)
+        {
+            again.AddRange(await ReadAsync(t, new Step(StepKind.Get, SerialChecker.KeyOf(found), 0, [])));
+        }
+
+        return [.. again];
+    }
+
+    private async Task<string[]> ReadAsync(TransactionBuilder? t, Step step)
+    {
+        if (step.Kind == StepKind.Get)
+        {
+            Row? row = t is null ? rows.Get(step.Key) : await t.GetAsync(rows, step.Key);
+            return row is null ? [] : [$"{step.Key}={row.Stamp}"];
+        }
+
+        LoomQuery<int, Row> query =
+            step.Kind == StepKind.Index ? byGroup.EqualTo(step.Number) : rows.Between(step.Key, step.Number);
+        query = t?.Query(query) ?? query;
+        if (step.Kind == StepKind.Count)
+        {
+            return [$"{await query.CountAsync()}"];
+        }
+
+        LoomPage<int, Row> page = await (
+            step.Kind == StepKind.Last ? query.Descending().PageAsync(1) : query.PageAsync(Keys)
+        );
+        return [.. page.Records.Select(record => $"{record.Key}={record.Value.Stamp}")];
+    }
+}
