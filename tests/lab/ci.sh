@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The laboratory's share of .ci/run: one seed of each suite of faults, and the two seeded violations, which must be caught.
+# The laboratory's share of `.ci/run full`: one seed of each suite of faults, and the two seeded violations, which must be caught.
 # After that how soon every member serves when a cut of the network ends (cuts.py); all cuts, for half an hour: LAB_SUITES=cuts LAB_CUTS=long.
 # More seeds: LAB_SEEDS="1 2 3" tests/lab/ci.sh; some suites only: LAB_SUITES="power damage". Prints one line `lab PASS …` or `lab FAIL …` per run.
 set -u

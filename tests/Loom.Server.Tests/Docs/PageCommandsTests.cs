@@ -3,10 +3,10 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Docs;
 
 /// <summary>
-/// The commands of README.md and docs work as they are written. One page runs at a time, beside no other test: several
-/// pages start a cluster.
+/// The commands of README.md and docs work as they are written. Each page has its own network and folders, so the
+/// pages run side by side.
 /// </summary>
-[NonParallelizable]
+[Parallelizable(ParallelScope.All)]
 [Category(Tier.Slow)]
 internal sealed class PageCommandsTests
 {
