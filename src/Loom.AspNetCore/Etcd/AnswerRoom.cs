@@ -11,8 +11,8 @@ internal sealed record AnswerCopies(int Number);
 
 /// <summary>
 /// The memory for answers that are read or on their way to a client. Small answers take nothing of it and never wait. A
-/// large one waits for its turn, first come, first served, and is refused when that takes too long. One that is larger
-/// than the whole room goes alone. It gives its part back when the client has the answer, or has gone.
+/// larger one waits for its turn, and is refused when that takes too long. It gives its part back when the client has
+/// the answer, or has gone. A quarter of the memory is for answers of a few values, so they never wait for long ranges.
 /// </summary>
 /// <param name="bytes">For all large answers together.</param>
 /// <param name="patience">How long one waits for its turn.</param>
@@ -34,8 +34,6 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
     /// <summary>An answer is there twice while it leaves: as pairs, and as bytes for the connection.</summary>
     private const int Copies = 2;
 
-    private const int MostWaiting = 4096;
-
     /// <summary>
     /// The collector has no reason of its own to hurry: it lets as much garbage come together as lived when it last
     /// looked, and that may have been the largest answer. So it is asked whenever answers have left that held half of
@@ -45,11 +43,13 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
 
     private readonly SemaphoreSlim readers = new(Math.Max(2, Environment.ProcessorCount));
     private readonly Lock gate = new();
-    private readonly LinkedList<Turn> line = [];
-    private long taken;
+    private readonly ResponseBudget values = new(bytes / 4, share: bytes / 8);
+
+    // Two shares do not fit, so at most one answer at a time is larger than what it is counted as.
+    private readonly ResponseBudget ranges = new(bytes - (bytes / 4), share: bytes / 2);
     private long garbage;
 
-    public long Taken => Volatile.Read(ref taken);
+    public long Taken => values.Taken + ranges.Taken;
 
     /// <summary>Reads an answer that is not small.</summary>
     /// <param name="context">Its call.</param>
@@ -74,37 +74,51 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
             return true;
         }
 
-        Place place = new(this);
-        response.OnCompleted(static place => ((Place)place).LeaveAsync(), place);
-        return place.TryTake(Copies * needed);
+        ResponseBudget.Lease? lease = Request(response.HttpContext, Copies * needed);
+        if (lease is not { Granted.Task.IsCompleted: true })
+        {
+            lease?.Dispose();
+            return false;
+        }
+
+        HoldUntilSent(response, lease, Copies * needed);
+        return true;
     }
 
-    private bool TryTake(long needed)
-    {
-        lock (gate)
+    /// <summary>By default the largest value is among the answers that take no more than a 64th.</summary>
+    private ResponseBudget.Lease? Request(HttpContext call, long needed) =>
+        (needed <= bytes / 64 ? values : ranges).Request(call.Connection.Id ?? "", needed);
+
+    private void HoldUntilSent(HttpResponse response, ResponseBudget.Lease lease, long held) =>
+        response.OnCompleted(() =>
         {
-            bool isFree = line.Count == 0 && Fits(needed);
-            taken += isFree ? needed : 0;
-            return isFree;
-        }
-    }
+            lease.Dispose();
+            CollectAfter(held);
+            return Task.CompletedTask;
+        });
 
     private async Task<T> HoldAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> make)
     {
-        Place place = new(this);
         HttpContext call = context.GetHttpContext();
         int copies = call.Features.Get<AnswerCopies>()?.Number ?? Copies;
-        call.Response.OnCompleted(static place => ((Place)place).LeaveAsync(), place);
         while (true)
         {
-            await place.TakeAsync(copies * needed, context.CancellationToken).ConfigureAwait(false);
+            ResponseBudget.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);
             try
             {
-                return await make(needed).ConfigureAwait(false);
+                await WaitAsync(lease, copies * needed, context.CancellationToken).ConfigureAwait(false);
+                T answer = await make(needed).ConfigureAwait(false);
+                HoldUntilSent(call.Response, lease, copies * needed);
+                lease = null;
+                return answer;
             }
             catch (AnswerTooLargeException larger)
             {
                 needed = Math.Max(larger.Bytes, 2 * needed);
+            }
+            finally
+            {
+                lease?.Dispose();
             }
         }
     }
@@ -140,61 +154,17 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
         }
     }
 
-    private async Task TakeAsync(long needed, CancellationToken cancellationToken)
+    private async Task WaitAsync(ResponseBudget.Lease lease, long needed, CancellationToken cancellationToken)
     {
-        Turn turn;
-        lock (gate)
-        {
-            if (TryTake(needed))
-            {
-                return;
-            }
-
-            turn = line.Count < MostWaiting ? new Turn(needed) : throw Full(needed);
-            line.AddLast(turn);
-        }
-
         try
         {
-            await turn.Came.Task.WaitAsync(patience, cancellationToken).ConfigureAwait(false);
+            await lease.Granted.Task.WaitAsync(patience, cancellationToken).ConfigureAwait(false);
         }
-        catch (TimeoutException) when (TryLeaveLine(turn))
+        catch (TimeoutException)
         {
             throw Full(needed);
         }
-        catch (OperationCanceledException) when (TryLeaveLine(turn))
-        {
-            throw;
-        }
-        catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
-        {
-            // Its turn came at the last moment, and it has its part.
-        }
     }
-
-    private bool TryLeaveLine(Turn turn)
-    {
-        lock (gate)
-        {
-            bool waited = line.Remove(turn);
-
-            // It may have been the first, and too large for what is free.
-            Admit();
-            return waited;
-        }
-    }
-
-    private void Admit()
-    {
-        while (line.First is { Value: var first } && Fits(first.Needed))
-        {
-            line.RemoveFirst();
-            taken += first.Needed;
-            first.Came.SetResult();
-        }
-    }
-
-    private bool Fits(long needed) => taken == 0 || taken + needed <= bytes;
 
     private void CollectAfter(long left)
     {
@@ -229,52 +199,4 @@ internal sealed class AnswerRoom(long bytes, TimeSpan patience, Action? collect 
                 )
             )
         );
-
-    private sealed record Turn(long Needed)
-    {
-        public TaskCompletionSource Came { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    }
-
-    /// <summary>What one answer holds of the room.</summary>
-    private sealed class Place(AnswerRoom room)
-    {
-        private long held;
-        private bool hasLeft;
-
-        /// <summary>In place of what it held before.</summary>
-        public async Task TakeAsync(long needed, CancellationToken cancellationToken)
-        {
-            Set(0);
-            await room.TakeAsync(needed, cancellationToken).ConfigureAwait(false);
-            Set(needed);
-        }
-
-        public bool TryTake(long needed)
-        {
-            bool isTaken = room.TryTake(needed);
-            Set(isTaken ? needed : 0);
-            return isTaken;
-        }
-
-        /// <summary>The client has the answer, or has gone.</summary>
-        public Task LeaveAsync()
-        {
-            hasLeft = true;
-            room.CollectAfter(Set(0));
-            return Task.CompletedTask;
-        }
-
-        /// <summary>Returns what it held before.</summary>
-        private long Set(long now)
-        {
-            lock (room.gate)
-            {
-                long before = held;
-                room.taken -= hasLeft ? held + now : held;
-                held = hasLeft ? 0 : now;
-                room.Admit();
-                return before;
-            }
-        }
-    }
 }

@@ -77,10 +77,3 @@ internal sealed record EtcdLimits
         return EntryHeaderBytes + CodedOutputStream.ComputeLengthSize(size) + size > MaxRequestBytes;
     }
 }
-
-/// <summary>What the node says it speaks. Digits and dots only: Patroni and Kubernetes parse it.</summary>
-internal static class EtcdVersion
-{
-    public const string Server = "3.5.21";
-    public const string Cluster = "3.5.0";
-}

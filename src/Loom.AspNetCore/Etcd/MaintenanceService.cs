@@ -9,7 +9,7 @@ using Wire = Loom.Server.Etcd.Protos;
 namespace Loom.Server.Etcd;
 
 /// <summary>etcd's Maintenance: each method is one translation and one call.</summary>
-internal sealed class MaintenanceService(Callers callers, HeaderSource headers, EtcdLimits limits)
+internal sealed class MaintenanceService(Callers callers, HeaderSource headers, EtcdLimits limits, EtcdVersion version)
     : Wire.Maintenance.MaintenanceBase
 {
     /// <summary>As etcd's.</summary>
@@ -22,7 +22,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         Wire.StatusResponse response = new()
         {
             Header = headers.At(status.Revision),
-            Version = EtcdVersion.Server,
+            Version = version.Server,
             DbSize = status.SizeBytes,
             DbSizeInUse = status.SizeInUseBytes,
             Leader = status.Raft.Leader.Value,

@@ -18,12 +18,13 @@ internal static class HealthEndpoints
 
     public static void MapHealth(this IEndpointRouteBuilder routes, HealthProbe probe)
     {
+        EtcdVersion version = routes.ServiceProvider.GetRequiredService<EtcdVersion>();
         Map(routes, "/version", context =>
             WriteAsync(
                 context,
                 200,
                 "application/json",
-                $$"""{"etcdserver":"{{EtcdVersion.Server}}","etcdcluster":"{{EtcdVersion.Cluster}}","loom":"{{NodeVersion.Text}}"}"""
+                $$"""{"etcdserver":"{{version.Server}}","etcdcluster":"{{version.Line}}.0","loom":"{{NodeVersion.Text}}"}"""
             )
         );
         Map(routes, "/health", context => HealthAsync(context, probe));

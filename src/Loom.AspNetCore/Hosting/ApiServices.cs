@@ -24,6 +24,7 @@ internal static class ApiServices
         CallMetrics calls = new(settings.ExtensiveMetrics);
         services.AddSingleton(calls);
         services.AddSingleton(settings.Limits);
+        services.AddSingleton(settings.EtcdVersion);
         services.AddSingleton(new NodeAddresses());
         services.AddSingleton(new AnswerRoom(settings.Limits.AnswerMemoryBytes, settings.Limits.TurnPatience));
         if (settings.SignedTokens is { } signed)
@@ -34,7 +35,7 @@ internal static class ApiServices
         services.AddSingleton(_ => new HealthProbe(store()));
         services.AddSingleton(_ => new HeaderSource(store()));
         services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout));
-        services.AddSingleton(_ => new NodeMetrics(store(), settings.DataDirectory, calls));
+        services.AddSingleton(_ => new NodeMetrics(store(), settings.DataDirectory, calls, settings.EtcdVersion));
         services.AddSingleton(provider => new Callers(store(), provider.GetRequiredService<Logins>()));
         services.AddSingleton<EtcdCalls>();
         services.AddSingleton<LeaderLoss>();

@@ -12,6 +12,9 @@ internal sealed record ApiSettings(string DataDirectory, TimeSpan ElectionTimeou
     /// <summary>Null: tokens are those of the store.</summary>
     public SignedTokens? SignedTokens { get; init; }
 
+    /// <summary>What clients are told.</summary>
+    public EtcdVersion EtcdVersion { get; init; } = EtcdVersion.Default;
+
     /// <summary>Each gRPC method has a histogram of its times.</summary>
     public bool ExtensiveMetrics { get; init; }
 }

@@ -10,7 +10,7 @@ namespace Loom.Server.Metrics;
 /// <summary>
 /// The names that etcd's dashboards and alerts (its mixin) read, from what this store knows of the same.
 /// </summary>
-internal sealed class EtcdMetrics(ILoomStore store, MeterReadings readings)
+internal sealed class EtcdMetrics(ILoomStore store, MeterReadings readings, EtcdVersion version)
 {
     // etcd's: from 0.1 ms, doubling, 16 of them.
     private static readonly double[] RoundTripBuckets = [.. Enumerable.Range(0, 16).Select(i => 0.0001 * (1 << i))];
@@ -105,17 +105,13 @@ internal sealed class EtcdMetrics(ILoomStore store, MeterReadings readings)
             "gauge",
             "Which version is running. 1 for 'server_version' label with current version."
         );
-        text.Sample("etcd_server_version", 1, ("server_version", EtcdVersion.Server));
+        text.Sample("etcd_server_version", 1, ("server_version", version.Server));
         text.Begin(
             "etcd_cluster_version",
             "gauge",
             "Which version is running. 1 for 'cluster_version' label with current cluster version"
         );
-        text.Sample(
-            "etcd_cluster_version",
-            1,
-            ("cluster_version", EtcdVersion.Cluster[..EtcdVersion.Cluster.LastIndexOf('.')])
-        );
+        text.Sample("etcd_cluster_version", 1, ("cluster_version", version.Line));
     }
 
     private void WriteDisk(PrometheusText text)

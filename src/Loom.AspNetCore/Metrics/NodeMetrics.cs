@@ -1,4 +1,5 @@
 using Loom.Server.Counting;
+using Loom.Server.Etcd;
 using Loom.Server.Health;
 using Loom.Store;
 
@@ -19,11 +20,11 @@ internal sealed class NodeMetrics : IAsyncDisposable
     private readonly CancellationTokenSource closing = new();
     private Task sampling = Task.CompletedTask;
 
-    public NodeMetrics(ILoomStore store, string directory, CallMetrics calls)
+    public NodeMetrics(ILoomStore store, string directory, CallMetrics calls, EtcdVersion version)
     {
         this.calls = calls;
         readings = new MeterReadings(directory);
-        etcd = new EtcdMetrics(store, readings);
+        etcd = new EtcdMetrics(store, readings, version);
     }
 
     /// <summary>Begins to sample. To be called once, when the store is open.</summary>

@@ -8,7 +8,7 @@ internal static class VersionText
     public static void Write(TextWriter output)
     {
         output.WriteLine($"loom {NodeVersion.Text}");
-        output.WriteLine($"etcd API {EtcdVersion.Server}");
+        output.WriteLine($"etcd API {EtcdVersion.Default.Server}");
         output.WriteLine(
             $"{System.Runtime.InteropServices.RuntimeInformation.FrameworkDescription}, {System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier}"
         );

@@ -41,6 +41,9 @@ internal sealed record ServeSettings
     /// <summary>Host names that HTTP requests without TLS may name; *: all.</summary>
     public IReadOnlyList<string> HostWhitelist { get; init; } = ["*"];
 
+    /// <summary>What clients are told.</summary>
+    public EtcdVersion EtcdVersion { get; init; } = EtcdVersion.Default;
+
     public int MaxConcurrentStreams { get; init; } = NodeOptionTable.MaxConcurrentStreams.Default;
 
     public TimeSpan KeepAliveInterval { get; init; } = NodeOptionTable.KeepAliveInterval.Default;
@@ -125,6 +128,7 @@ internal sealed record ServeSettings
             EnablePage = sources.IsOn("enable-page"),
             Cors = Words(sources.Text("cors"), none: []),
             HostWhitelist = Words(sources.Text("host-whitelist"), none: ["*"]),
+            EtcdVersion = ReadVersion(sources),
             MaxConcurrentStreams = sources.Number<int>("max-concurrent-streams"),
             KeepAliveInterval = sources.Duration("grpc-keepalive-interval"),
             KeepAliveTimeout = sources.Duration("grpc-keepalive-timeout"),
@@ -145,6 +149,15 @@ internal sealed record ServeSettings
         text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is { Length: > 0 } words
             ? words
             : none;
+
+    private static EtcdVersion ReadVersion(SettingSources sources) =>
+        sources.Text("reported-etcd-version") is var text && EtcdVersion.Parse(text) is { } version
+            ? version
+            : throw sources.Bad(
+                "reported-etcd-version",
+                text,
+                $"a version of etcd such as {EtcdVersion.Default.Server}"
+            );
 
     private static SignedTokens? Tokens(SettingSources sources) =>
         sources.Text("auth-token") switch

@@ -86,6 +86,13 @@ internal static class SettingTable
             "host names that HTTP requests without TLS may name, comma-separated; *: all"
         ),
         new(
+            "reported-etcd-version",
+            Text,
+            Works,
+            EtcdVersion.Default.Server,
+            "version of etcd that clients are told, for one that demands a newer one; the API stays that of 3.5"
+        ),
+        new(
             "auth-token",
             Text,
             Works,

@@ -90,6 +90,7 @@ internal sealed class NodeServer : IAsyncDisposable
         ApiSettings api = new(settings.Store.DataDirectory, settings.Store.ElectionTimeout, settings.Limits)
         {
             SignedTokens = settings.SignedTokens,
+            EtcdVersion = settings.EtcdVersion,
             ExtensiveMetrics = settings.ExtensiveMetrics,
         };
         builder.Services.AddApi(api, () => store ?? throw new InvalidOperationException("The store is not open."));

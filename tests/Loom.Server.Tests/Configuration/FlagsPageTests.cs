@@ -25,6 +25,7 @@ internal sealed class FlagsPageTests
         "backup-keep",
         "backup-keep-days",
         "autopilot-patience",
+        "reported-etcd-version",
         "preferred-datacenters",
     ];
 

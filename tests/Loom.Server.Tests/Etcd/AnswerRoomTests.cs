@@ -182,6 +182,62 @@ internal sealed class AnswerRoomTests
         );
     }
 
+    /// <summary>The range is larger than all the memory, and its client takes none of it. A second one waits for it.</summary>
+    [Test]
+    public async Task A_slow_client_of_a_long_range_holds_up_no_call_of_another_one()
+    {
+        await using TestNode node = await FilledAsync(2 << 20, TimeSpan.FromMinutes(2), TimeSpan.FromMinutes(5));
+        using HttpClient http = new(new SocketsHttpHandler { InitialHttp2StreamWindowSize = 65_535 })
+        {
+            BaseAddress = new Uri("http://" + node.Endpoint),
+        };
+        using HttpResponseMessage unread = await http.SendAsync(Grpc(All), HttpCompletionOption.ResponseHeadersRead);
+        Task<HttpResponseMessage> second = http.SendAsync(Grpc(All));
+        for (int i = 0; i < Keys; i++)
+        {
+            RangeResponse one = await node.Kv.RangeAsync(
+                new RangeRequest { Key = Key(i) },
+                deadline: DateTime.UtcNow.AddSeconds(60)
+            );
+            Assert.That(one.Kvs[0].Value.Length, Is.EqualTo(ValueBytes));
+        }
+
+        Assert.That(second.IsCompleted, Is.False);
+        unread.Dispose();
+        (await second).Dispose();
+    }
+
+    [Test]
+    public async Task Single_values_pass_however_many_ranges_hold_memory_or_wait()
+    {
+        AnswerRoom room = new(64 << 20, TimeSpan.FromMinutes(2));
+        Call[] slow = [.. Enumerable.Range(0, 8).Select(i => new Call($"connection {i}"))];
+        Task<int>[] ranges = [.. slow.Select(call => room.WriteAsync(call, 12 << 20, _ => new ValueTask<int>(1)))];
+        Assert.That(ranges.Count(range => range.IsCompleted), Is.EqualTo(2));
+        Assert.That(
+            room.WriteAsync(new Call("connection 0"), 100_000, _ => new ValueTask<int>(1)).IsCompletedSuccessfully
+        );
+        foreach ((Call call, Task<int> range) in slow.Zip(ranges))
+        {
+            await range;
+            await call.LeaveAsync();
+        }
+
+        Assert.That(room.Taken, Is.EqualTo(200_000));
+    }
+
+    [Test]
+    public void One_connection_takes_only_its_share_with_many_single_values()
+    {
+        AnswerRoom room = new(64 << 20, Patience);
+        Task<int> Get(string connection) => room.WriteAsync(new Call(connection), 100_000, _ => new ValueTask<int>(1));
+        Assert.That(
+            Enumerable.Range(0, 400).Count(_ => Get("slow").IsCompletedSuccessfully),
+            Is.EqualTo((8 << 20) / 200_000)
+        );
+        Assert.That(Get("another").IsCompletedSuccessfully);
+    }
+
     // Without a quorum writes wait for seconds, and this member still answers local reads.
     [Test]
     public async Task Writes_that_wait_keep_no_reader_waiting()
@@ -192,7 +248,7 @@ internal sealed class AnswerRoomTests
         [
             .. Enumerable
                 .Range(0, Environment.ProcessorCount + 2)
-                .Select(_ => room.WriteAsync(new Call(), 100_000, _ => new ValueTask<int>(quorum.Task))),
+                .Select(_ => room.WriteAsync(new Call($"{_}"), 100_000, _ => new ValueTask<int>(quorum.Task))),
         ];
         Assert.That(await room.ReadAsync(new Call(), 100_000, _ => new ValueTask<int>(1)), Is.EqualTo(1));
         quorum.SetResult(2);
@@ -276,9 +332,10 @@ internal sealed class AnswerRoomTests
     {
         private readonly Response response = new();
 
-        public Call()
+        public Call(string connection = "")
         {
             Microsoft.AspNetCore.Http.DefaultHttpContext context = new();
+            context.Connection.Id = connection;
             context.Features.Set<IHttpResponseFeature>(response);
             UserState["__HttpContext"] = context;
         }

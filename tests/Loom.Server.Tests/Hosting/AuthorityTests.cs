@@ -4,14 +4,13 @@ using Loom.Server.Hosting;
 namespace Loom.Server.Tests.Hosting;
 
 /// <summary>
-/// Goal: a request whose authority holds a scheme, as Go's clientv3 3.4 sends it, is served; every other wrong
-/// authority is still refused.
+/// Goal: a request is served whatever its authority is, as by etcd. One that names no host passes no list of hosts.
 /// </summary>
 [TestFixture]
 internal sealed class AuthorityTests
 {
     private const string Served = "200";
-    private const string ProtocolError = "reset 1";
+    private const string Misdirected = "refused";
     private TestNode node = null!;
 
     [OneTimeSetUp]
@@ -24,9 +23,12 @@ internal sealed class AuthorityTests
     [TestCase("http://127.0.0.1:2379", "127.0.0.1:2379")]
     [TestCase("https://db.example/", "db.example")]
     [TestCase("http://[::1]:2379/a://b", "[::1]:2379")]
-    [TestCase("http://", "http://")]
-    [TestCase("http:///path", "http:///path")]
-    [TestCase("http:/x", "http:/x")]
+    [TestCase("http://", "unknown.invalid")]
+    [TestCase("http:///path", "unknown.invalid")]
+    [TestCase("http:/x", "unknown.invalid")]
+    [TestCase("#initially=[127.0.0.1:2379]", "unknown.invalid")]
+    [TestCase("localhost:2379,b:2379", "unknown.invalid")]
+    [TestCase("[::1]", "[::1]")]
     [TestCase("", "")]
     public void The_encoding_reads_host_and_port(string value, string expected) =>
         Assert.That(
@@ -38,25 +40,49 @@ internal sealed class AuthorityTests
     public void Other_headers_keep_their_encoding() =>
         Assert.That(new[] { "Host", "authority", "grpc-timeout" }.Select(AuthorityEncoding.Select), Is.All.Null);
 
-    [TestCase("127.0.0.1:2379", Served)]
-    [TestCase("http://127.0.0.1:2379", Served)]
-    [TestCase("http://127.0.0.1:2379/", Served)]
-    [TestCase("https://db.example", Served)]
-    [TestCase("http://", ProtocolError)]
-    [TestCase("http://a b", ProtocolError)]
-    [TestCase("http://\u00e9", ProtocolError)]
-    [TestCase("http://user@host", ProtocolError)]
-    [TestCase("http://a,http://b", ProtocolError)]
-    [TestCase("a/b", ProtocolError)]
-    public async Task A_stream_is_reset_for_a_wrong_host_only(string authority, string expected)
+    [TestCase("127.0.0.1:2379")]
+    [TestCase("http://127.0.0.1:2379/")]
+    [TestCase("https://db.example")]
+    [TestCase("#initially=[127.0.0.1:2379]")]
+    [TestCase("#initially=[http://a:2379;http://b:2379]")]
+    [TestCase("a:2379,b:2379")]
+    [TestCase("http://")]
+    [TestCase("http://a b")]
+    [TestCase("http://\u00e9")]
+    [TestCase("http://user@host")]
+    [TestCase("/run/etcd.sock")]
+    [TestCase("a:")]
+    [TestCase("[::]:2379")]
+    [TestCase("[fe80::1%25eth0]:2379")]
+    public async Task A_stream_is_served_whatever_its_authority_is(string authority)
     {
         using RawHttp2 http = await RawHttp2.ConnectAsync(node.Endpoint);
         int byIndex = await http.GetVersionAsync(authority);
         int spelled = await http.GetVersionAsync(authority, spelledName: true);
         Assert.That(
             await http.AnswersAsync(2),
-            Is.EquivalentTo(new Dictionary<int, string> { [byIndex] = expected, [spelled] = expected })
+            Is.EquivalentTo(new Dictionary<int, string> { [byIndex] = Served, [spelled] = Served })
         );
+    }
+
+    /// <summary>What Go's client 3.5.0 sends with every call.</summary>
+    [Test]
+    public async Task A_call_with_a_list_of_endpoints_is_served_in_spite_of_a_list_of_hosts()
+    {
+        await using TestNode strict = await TestNode.StartAsync(settings => settings with { HostWhitelist = ["db"] });
+        using HttpClient http = new();
+        using HttpRequestMessage call = new(HttpMethod.Post, $"http://{strict.Endpoint}/etcdserverpb.KV/Range")
+        {
+            Version = System.Net.HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            Content = new ByteArrayContent([0, 0, 0, 0, 3, 10, 1, (byte)'a'])
+            {
+                Headers = { { "content-type", "application/grpc" } },
+            },
+        };
+        Assert.That(call.Headers.TryAddWithoutValidation("Host", "#initially=[127.0.0.1:2379]"));
+        using HttpResponseMessage response = await http.SendAsync(call);
+        Assert.That(response.TrailingHeaders.GetValues("grpc-status"), Is.EqualTo(["0"]));
     }
 
     [TestCase("http://a\0")]
@@ -86,14 +112,20 @@ internal sealed class AuthorityTests
             "bad host",
             "http://",
         ];
-        using RawHttp2 http = await RawHttp2.ConnectAsync(node.Endpoint);
+        await using TestNode strict = await TestNode.StartAsync(settings =>
+            settings with
+            {
+                HostWhitelist = ["127.0.0.1"],
+            }
+        );
+        using RawHttp2 http = await RawHttp2.ConnectAsync(strict.Endpoint);
         for (int round = 0; round < 50; round++)
         {
             Dictionary<int, string> expected = new();
             for (int i = 0; i < 20; i++)
             {
                 int which = ((round * 7) + i) % authorities.Length;
-                expected.Add(await http.GetVersionAsync(authorities[which]), which < 3 ? Served : ProtocolError);
+                expected.Add(await http.GetVersionAsync(authorities[which]), which < 3 ? Served : Misdirected);
             }
 
             Assert.That(await http.AnswersAsync(expected.Count), Is.EquivalentTo(expected));

@@ -122,7 +122,7 @@ internal sealed class RawHttp2 : IDisposable
         while (await client.Client.ReceiveAsync(rest, patience.Token) > 0) { }
     }
 
-    /// <summary>What became of this many streams: "200" or "reset CODE".</summary>
+    /// <summary>What became of this many streams: "200", "refused" or "reset CODE".</summary>
     /// <exception cref="IOException">The server ended the connection ("goaway CODE").</exception>
     public async Task<Dictionary<int, string>> AnswersAsync(int count)
     {
@@ -140,8 +140,8 @@ internal sealed class RawHttp2 : IDisposable
                     await WriteFrameAsync(Settings, Acknowledgement, 0, []);
                     break;
                 case Headers:
-                    Assert.That(payload[0], Is.EqualTo(0x88), "HPACK's :status 200");
-                    answers.Add(stream, "200");
+                    // HPACK has one byte for :status 200.
+                    answers.Add(stream, payload[0] == 0x88 ? "200" : "refused");
                     break;
                 case ResetStream:
                     answers.Add(stream, $"reset {BinaryPrimitives.ReadInt32BigEndian(payload)}");

@@ -1,0 +1,25 @@
+using System.Globalization;
+
+namespace Loom.Server.Etcd;
+
+/// <summary>The version of etcd that the member says it is. Digits and dots only: Patroni and Kubernetes parse it.</summary>
+internal sealed record EtcdVersion(int Minor, int Patch)
+{
+    /// <summary>A current release of the line whose API Loom serves. kubeadm 1.34 refuses those before 3.5.24.</summary>
+    public static EtcdVersion Default { get; } = new(5, 30);
+
+    /// <summary>Such as 3.5.30.</summary>
+    public string Server => string.Create(CultureInfo.InvariantCulture, $"{Line}.{Patch}");
+
+    /// <summary>Such as 3.5.</summary>
+    public string Line => string.Create(CultureInfo.InvariantCulture, $"3.{Minor}");
+
+    /// <summary>Null: the text is not 3.MINOR.PATCH.</summary>
+    public static EtcdVersion? Parse(string text) =>
+        Version.TryParse(text, out Version? version)
+        && version is { Major: 3, Build: >= 0 }
+        && new EtcdVersion(version.Minor, version.Build) is var parsed
+        && parsed.Server == text
+            ? parsed
+            : null;
+}
