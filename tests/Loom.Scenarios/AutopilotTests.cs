@@ -33,13 +33,13 @@ public sealed class AutopilotTests
         }
 
         // While the votes change, the new voters count already, and the advice is still the one that led to it.
-        await UntilAsync(cluster, "another member has the vote", async () =>
-            (await RunAsync(cluster, "autopilot")).StartsWith(
-                $"{leader.Name} cannot be counted on now, and has no vote.",
+        await UntilAsync(cluster, "two standbys have votes", async () =>
+            (await RunAsync(cluster, "autopilot")).Contains(
+                "vote until all voters have been well",
                 StringComparison.Ordinal
             )
         );
-        Assert.That(await RunAsync(cluster, "status"), Does.Contain("You can lose any one member"));
+        Assert.That(await RunAsync(cluster, "status"), Does.Contain("You can lose any one more voter"));
 
         LoomProcess another = cluster.Nodes.First(n => n.IsRunning && !n.IsStandby);
         another.Kill();

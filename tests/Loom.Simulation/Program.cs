@@ -140,6 +140,7 @@ internal static class Program
             transfers                    {total.Transfers}
             changes of the members       {total.Changes}: done {total.ChangesDone}, refused {total.ChangesRefused}
             votes moved                  {total.VotesMoved} (long outages {total.Outages})
+            datacenters lost, recovered  {total.DatacentersLost}
             members moved                {total.Moved} (too old for their log {total.TooOld})
             two leaders at once          {total.TwoLeaders}
             checkpoints                  {total.Checkpoints}

@@ -183,12 +183,16 @@ internal sealed class Simulation
             && cluster.Checker.IsSettled
             && !now.IsJoint
             && now.Members.All(m =>
-                m.Role != MemberRole.Joining
+                (m.Role != MemberRole.Joining || IsHeldBack(now, m))
                 && cluster.Members[cluster.NumberOf(m.Id)] is { IsUp: true } machine
                 && machine.Id == m.Id
                 && machine.DataIncarnation == m.Incarnation
             );
     }
+
+    /// <summary>Its vote would let its datacenter acknowledge writes alone, so it waits for an operator (E10).</summary>
+    private static bool IsHeldBack(Configuration now, Member joining) =>
+        DatacenterChecker.NeedsTwo(now) && !DatacenterChecker.NeedsTwo(VoteMove.Of(now, [], [joining]).Wanted);
 
     /// <summary>A disk was replaced; its damage may show only when the member is started.</summary>
     private bool AnyMoved() => cluster.Members.Any(m => m.HasMoved);

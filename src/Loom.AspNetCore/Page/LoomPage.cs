@@ -217,8 +217,11 @@ internal sealed class LoomPage
             LoomErrorCode.Compacted => StatusCodes.Status410Gone,
 
             // The page offers to accept the risk after this status, and after no other.
-            _ when fault is MembershipException { Refusal: Raft.MembershipRefusal.LessTolerance } =>
-                StatusCodes.Status428PreconditionRequired,
+            _ when fault
+                    is MembershipException
+                    {
+                        Refusal: Raft.MembershipRefusal.LessTolerance or Raft.MembershipRefusal.QuorumInOneDatacenter
+                    } => StatusCodes.Status428PreconditionRequired,
             LoomErrorCode.MembershipRefused => StatusCodes.Status409Conflict,
             LoomErrorCode.InvalidRequest or LoomErrorCode.EmptyKey or LoomErrorCode.FutureRevision =>
                 StatusCodes.Status400BadRequest,

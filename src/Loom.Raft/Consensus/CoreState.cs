@@ -51,7 +51,7 @@ internal sealed class CoreState(
     /// <summary>See <see cref="RaftCore.LeaderHeardAt"/>.</summary>
     public long LeaderHeardAt { get; set; }
 
-    /// <summary>The voters that the leader cannot count on, as it said last (<see cref="MissingVoters"/>).</summary>
+    /// <summary>The members that the leader cannot count on, as it said last (<see cref="MissingMembers"/>).</summary>
     public VoterBits Missing { get; set; }
 
     /// <summary>The newest term that is surely flushed: a message of a later one waits for the flush (L8).</summary>

@@ -139,7 +139,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     public void OnHeartbeat(Message m)
     {
         HearLeader();
-        MissingVoters.Read(state, m);
+        MissingMembers.Read(state, m);
         leaderFlushed = Math.Max(leaderFlushed, m.RejectHint);
 
         // The leader says up to where this log was once flushed and equal to its own: after a restart in the same term

@@ -20,7 +20,7 @@ internal sealed class Leader
     private readonly ProposalBudget budget;
     private readonly LeaderProposals proposals;
     private readonly ConfigurationChanges changes;
-    private readonly MissingVoters missing;
+    private readonly MissingMembers missing;
     private long nextHeartbeat;
     private long committedBefore;
 
@@ -42,7 +42,7 @@ internal sealed class Leader
         budget = new ProposalBudget(state.Options.UncommittedBytes);
         proposals = new LeaderProposals(state, log, budget, transfer);
         changes = new ConfigurationChanges(state, log, replicator, transfer);
-        missing = new MissingVoters(state);
+        missing = new MissingMembers(state);
     }
 
     public bool Transferring => transfer.IsActive;

@@ -88,7 +88,7 @@ internal sealed record Message
     /// ReadIndex and its response: the asking replica's counter; with its incarnation it names the request (R1).
     /// StateReport: upper half of the hash.
     /// Append: the members that count its entries (<see cref="Counters"/>); 0 from older versions.
-    /// Heartbeat: the voters that the leader cannot count on (<see cref="MissingVoters"/>).
+    /// Heartbeat: the members that the leader cannot count on (<see cref="MissingMembers"/>).
     /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>); 0 from older versions.
     /// </summary>
     public ulong Context { get; init; }

@@ -27,6 +27,12 @@ internal readonly record struct PeerView(
     /// </summary>
     public bool LacksState { get; init; }
 
+    /// <inheritdoc cref="Progress.IsMissing"/>
+    public bool IsMissing { get; init; }
+
+    /// <inheritdoc cref="Progress.StalledFor"/>
+    public long StalledFor { get; init; }
+
     /// <summary>The members that it hears (<see cref="RaftCore.Hears"/>).</summary>
     public ulong Hears { get; init; }
 
@@ -43,6 +49,8 @@ internal readonly record struct PeerView(
         )
         {
             LacksState = member.LacksState,
+            IsMissing = member.IsMissing,
+            StalledFor = member.StalledFor,
             Hears = member.Hears,
         };
 }

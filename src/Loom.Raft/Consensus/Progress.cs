@@ -24,6 +24,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     private long leastRoundTrip = long.MaxValue;
     private int refusals;
     private long refusedRound;
+    private long matchSeen;
+    private long advancedAt = now;
 
     public MemberId Id { get; } = id;
 
@@ -53,6 +55,12 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public Inflights Inflights { get; } = new(inflightMessages, inflightBytes);
 
     public long LastHeard { get; set; } = now;
+
+    /// <summary>The leader cannot count on it (<see cref="MissingMembers"/>).</summary>
+    public bool IsMissing { get; set; }
+
+    /// <summary>For so long it has lacked entries and flushed none of them, ns.</summary>
+    public long StalledFor { get; private set; }
 
     /// <summary>Its data cannot be served, by its own word (<see cref="RaftCore.LacksState"/>).</summary>
     public bool LacksState { get; set; }
@@ -99,6 +107,13 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
         AckedRound = round;
         return true;
+    }
+
+    /// <summary>After every step of the leader, whose log ends at <paramref name="lastIndex"/>.</summary>
+    public void ObserveMatch(long match, long lastIndex, long time)
+    {
+        advancedAt = match > matchSeen || match >= lastIndex ? time : advancedAt;
+        (matchSeen, StalledFor) = (match, time - advancedAt);
     }
 
     public void ObserveRoundTrip(long nanoseconds)

@@ -133,14 +133,14 @@ internal sealed class RaftCore
     public long LeaderHolds => follower.LeaderHolds;
 
     /// <summary>
-    /// Fills a list with the voters that the leader cannot count on; on a follower as the leader said last
-    /// (<see cref="Consensus.MissingVoters"/>).
+    /// Fills a list with the members that the leader cannot count on; on a follower as the leader said last
+    /// (<see cref="Consensus.MissingMembers"/>).
     /// </summary>
-    public void MissingVoters(List<MemberId> into)
+    public void MissingMembers(List<MemberId> into)
     {
         for (int i = 0; i < state.Quorum.Count && !state.Leader.IsNone; i++)
         {
-            if (state.Quorum.IsVoter(i) && state.Missing.Contains(state.Quorum.Ids[i]))
+            if (state.Missing.Contains(state.Quorum.Ids[i]))
             {
                 into.Add(state.Quorum.Ids[i]);
             }

@@ -322,7 +322,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
                 Commit = state.Commit,
                 Round = round,
                 RejectHint = state.Log.Log.DurableIndex,
-                Context = MissingVoters.BitsFor(state, known ? to.Match : 0),
+                Context = MissingMembers.BitsFor(state, known ? to.Match : 0),
             }
         );
     }

@@ -163,8 +163,20 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
                     : $"the cluster has replaced {theirs.Name} ({theirs.From}) by {named.Id}, so its data directory is out of date"
             );
         }
-        return Running(theirs);
+        return Running(theirs) ?? OfFullCluster(theirs);
     }
+
+    /// <summary>A newcomer needs a free place while it copies the data, unless it follows another newcomer (E11).</summary>
+    private Refusal? OfFullCluster(PeerHello theirs) =>
+        cluster.Current.Members.Count >= ConfigurationLimits.MaxMembers
+        && !cluster.Current.Members.Any(m =>
+            m.Name == theirs.Name && m.Role is MemberRole.Learner or MemberRole.Joining
+        )
+            ? new Refusal(
+                HelloVerdict.WrongMember,
+                $"the cluster has {cluster.Current.Members.Count} members, and {theirs.Name} needs a free place while it copies the data; remove a member that is not needed (loom member remove), and it joins by itself"
+            )
+            : null;
 
     /// <summary>
     /// A newcomer is taken in under the id that it brings, so no other directory may ever have had that id. The id of a

@@ -29,7 +29,7 @@ internal sealed class HeardPeers(
     public long Version => Interlocked.Read(ref version);
 
     /// <summary>
-    /// Connected members that cannot follow to the newest feature level, each with a sentence that says what to do. One
+    /// Connected members that do not know changes of the members, each with a sentence that says what to do. One
     /// that is away holds nothing up.
     /// </summary>
     public IReadOnlyList<OlderMember> Older =>
@@ -38,22 +38,27 @@ internal sealed class HeardPeers(
                 .Known.Current.Members.Where(m => m.Id != cluster.Self.Id && isUp(m.Id))
                 .Select(m => Find(m.Id))
                 .OfType<PeerHello>()
-                .Where(hello => hello.Speaks.Newest < FeatureLevel.Newest)
+                .Where(hello => hello.Speaks.Newest < FeatureLevel.MemberChanges)
                 .Select(hello => new OlderMember(
                     hello.From,
-                    $"{hello.Name} speaks version {hello.Speaks.Newest} of the protocol between members, and this needs {FeatureLevel.Newest}; install the version of Loom on {hello.Name} that this member runs"
+                    $"{hello.Name} speaks version {hello.Speaks.Newest} of the protocol between members, and this needs {FeatureLevel.MemberChanges}; install the version of Loom on {hello.Name} that this member runs"
                 )),
         ];
 
     /// <summary>
-    /// A member that is away may be on its way back to an older version, so all must be there. One that has never come
-    /// is judged when it comes.
+    /// The newest level that all members speak; 0: not known. A member that is away may be on its way back to an older
+    /// version, so all must be there. One that has never come is checked when it comes.
     /// </summary>
-    private bool CanRise =>
-        Older.Count == 0
-        && cluster.Known.Current.Members.All(m =>
-            m.Id == cluster.Self.Id || m.Incarnation == 0 || (heard.ContainsKey(m.Id) && isUp(m.Id))
-        );
+    private int CommonLevel =>
+        cluster
+            .Known.Current.Members.Where(m => m.Id != cluster.Self.Id)
+            .Select(m =>
+                isUp(m.Id) && Find(m.Id) is { } hello ? hello.Speaks.Newest
+                : m.Incarnation == 0 ? FeatureLevel.Newest
+                : 0
+            )
+            .Append(FeatureLevel.Newest)
+            .Min();
 
     public PeerHello? Find(MemberId peer) => heard.GetValueOrDefault(peer);
 
@@ -157,11 +162,10 @@ internal sealed class HeardPeers(
         Configuration current = cluster.Known.Current;
         SortedSet<string> names = new(current.Members.Select(member => member.Name), StringComparer.Ordinal);
         Member[] members = [.. places.Improve(current.Members).Select(member => Improve(member, ownUrls, names))];
-        bool canRise = CanRise;
+        int level = Math.Max(current.FeatureLevel, CommonLevel);
 #if LOOM_MUTATIONS
-        canRise |= Diagnostics.Mutations.On("N2-level-before-all-follow");
+        level = Diagnostics.Mutations.On("N2-level-before-all-follow") ? FeatureLevel.Newest : level;
 #endif
-        int level = current.FeatureLevel < FeatureLevel.Newest && canRise ? FeatureLevel.Newest : current.FeatureLevel;
         return current.IsJoint || (level == current.FeatureLevel && members.SequenceEqual(current.Members))
             ? null
             : current with

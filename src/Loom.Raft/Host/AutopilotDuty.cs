@@ -1,5 +1,4 @@
 using Loom.Raft.Consensus;
-using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
 namespace Loom.Raft.Host;
@@ -17,7 +16,7 @@ internal sealed class AutopilotDuty
         isOn = options.AutopilotPatience > TimeSpan.Zero;
         long gap = options.ElectionTimeout.Ticks * 100;
         long patience = (isOn ? options.AutopilotPatience : TimeSpan.FromSeconds(30)).Ticks * 100;
-        Members = new MemberHealth(gap);
+        Members = new MemberHealth();
         // Before that, a silent member still counts as present, and its vote would go nowhere.
         autopilot = new Autopilot(Math.Max(patience, gap), Members);
     }
@@ -27,15 +26,6 @@ internal sealed class AutopilotDuty
 
     /// <summary>What it would do now and why, for people; null: this member does not lead.</summary>
     public string? Advice { get; private set; }
-
-    /// <summary>On every member.</summary>
-    public void Note(IReadOnlyList<ConfigurationAt> configurations)
-    {
-        foreach (ConfigurationAt at in configurations)
-        {
-            autopilot.Note(at.Configuration);
-        }
-    }
 
     /// <summary>This member does not lead.</summary>
     public void Rest()

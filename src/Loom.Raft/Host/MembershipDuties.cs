@@ -70,7 +70,6 @@ internal sealed class MembershipDuties(HostContext context, RunningReplica runni
                 // A member that has just been pinned may come in now (E1).
                 running.Peers.Transport.Redial();
             }
-            autopilot.Note(core.Configurations);
             core.MayVote = directory.Identity.MayVoteIn(configuration);
         }
         core.Hears = running.Peers.Heard(configuration);

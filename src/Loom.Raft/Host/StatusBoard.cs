@@ -14,7 +14,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
     private volatile Exception? cause;
     private long loopStalls;
     private long leaderChanges;
-    private string placement = "";
+    private Lazy<string>? placement;
     private MemberId lastLeader;
     private long lastLeaderTerm;
 
@@ -47,22 +47,16 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
 
     public void Publish(RaftNodeStatus next, Configuration configuration)
     {
-        if (
-            next.ClusterId != 0
-            && (placement.Length == 0 || !ReferenceEquals(configuration, inForce) || IsOtherLoss(next))
-        )
+        if (next.ClusterId != 0 && (placement is null || !ReferenceEquals(configuration, inForce) || IsOtherLoss(next)))
         {
-            placement =
-                next.Leader.IsNone && !next.NoQuorum
-                    ? FurtherLosses.WhileElecting(configuration)
-                    : FurtherLosses.Sentence(configuration, next.MissingVoters, next.NoQuorum, next.CutLinks);
+            placement = PlacementOf(next, configuration);
         }
         if (!next.Leader.IsNone && (next.Leader != lastLeader || next.Term != lastLeaderTerm))
         {
             (lastLeader, lastLeaderTerm) = (next.Leader, next.Term);
             _ = Interlocked.Increment(ref leaderChanges);
         }
-        status = next with { Placement = placement, Autopilot = Autopilot };
+        status = next with { LazyPlacement = placement, Autopilot = Autopilot };
         inForce = configuration;
         // Pairs with the lock in Changed: without it this read may pass the write of the status (on x86 too), and a
         // waiter that asked in between sleeps on.
@@ -79,6 +73,13 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
         }
         _ = waiting?.TrySetResult();
     }
+
+    private static Lazy<string> PlacementOf(RaftNodeStatus status, Configuration configuration) =>
+        new(() =>
+            status.Leader.IsNone && !status.NoQuorum
+                ? FurtherLosses.WhileElecting(configuration)
+                : FurtherLosses.Sentence(configuration, status.MissingVoters, status.NoQuorum, status.CutLinks)
+        );
 
     private bool IsOtherLoss(RaftNodeStatus next) =>
         next.NoQuorum != status.NoQuorum

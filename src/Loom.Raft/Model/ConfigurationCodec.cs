@@ -12,6 +12,7 @@ namespace Loom.Raft.Model;
 /// u8 version = 2 | u8 feature level | u8 goal | u16 members
 /// per member, ascending id: u64 id | u64 incarnation | str name | str datacenter | u8 role | u8 n, n × str peer url |
 /// u8 n, n × str client url u16 outgoing voters | u64 id each, ascending
+/// role + 128 = a stand-in, from that feature level on
 /// str = u16 length + UTF-8; all integers little-endian
 /// </code>
 /// Equal configurations have equal bytes, so a member list that is not strictly ascending is refused on both sides.
@@ -20,6 +21,7 @@ internal static class ConfigurationCodec
 {
     private const byte Version = 1;
     private const byte VersionWithLevel = 2;
+    private const int StandInBit = 0x80;
 
     public static byte[] Encode(Configuration configuration)
     {
@@ -45,7 +47,7 @@ internal static class ConfigurationCodec
             WriteUInt64(writer, member.Incarnation);
             WriteString(writer, member.Name);
             WriteString(writer, member.Datacenter);
-            WriteByte(writer, (byte)member.Role);
+            WriteByte(writer, (byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
             WriteStrings(writer, member.PeerUrls);
             WriteStrings(writer, member.ClientUrls);
         }
@@ -89,15 +91,20 @@ internal static class ConfigurationCodec
         {
             MemberId id = new(reader.UInt64());
             RequireAscending(ref previous, id);
+            (ulong incarnation, string name, string datacenter) = (reader.UInt64(), reader.String(), reader.String());
+            int role = reader.Byte();
             members[i] = new Member(
                 id,
-                reader.UInt64(),
-                reader.String(),
-                reader.String(),
-                (MemberRole)reader.Byte(),
+                incarnation,
+                name,
+                datacenter,
+                (MemberRole)(role & ~StandInBit),
                 reader.Strings(),
                 reader.Strings()
-            );
+            )
+            {
+                IsStandIn = (role & StandInBit) != 0,
+            };
         }
 
         MemberId[] outgoing = new MemberId[reader.UInt16()];

@@ -16,6 +16,9 @@ internal static class FeatureLevel
     /// </summary>
     public const int MemberChanges = 6;
 
+    /// <summary>A configuration marks the voters that only stand in (<see cref="Member.IsStandIn"/>).</summary>
+    public const int StandIns = 7;
+
     /// <summary>The newest that this build speaks.</summary>
-    public const int Newest = MemberChanges;
+    public const int Newest = StandIns;
 }

@@ -75,7 +75,10 @@ internal static class InitialConfiguration
         {
             throw Cannot($"The names '{first.Name}' and '{second.Name}' hash to one id: rename one of them.");
         }
-        return new Configuration(options.PlacementGoal, members, []);
+        Configuration initial = new(options.PlacementGoal, members, []);
+        return ConfigurationLimits.Exceeded(null, initial) is { } excess
+            ? throw Cannot($"InitialCluster is too large: {excess}.")
+            : initial;
     }
 
     /// <summary>How the list contradicts itself or the other options, as sentences that name the fix.</summary>

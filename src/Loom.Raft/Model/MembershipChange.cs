@@ -9,8 +9,8 @@ namespace Loom.Raft;
 public sealed record MembershipChange(IReadOnlyList<MemberStep> Steps)
 {
     /// <summary>
-    /// A change after which fewer datacenters or members may be lost is refused without a reason. The reason goes into
-    /// the log of the leader. Default null.
+    /// A change after which fewer datacenters or members may be lost is refused without a reason. So is one after
+    /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader. Default null.
     /// </summary>
     public string? AcceptRisk { get; init; }
 }

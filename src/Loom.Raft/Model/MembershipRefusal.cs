@@ -30,9 +30,12 @@ public enum MembershipRefusal : byte
     /// <summary>Fewer datacenters or members could be lost than now.</summary>
     LessTolerance = 8,
 
-    /// <summary>The cluster has as many members as it may have.</summary>
+    /// <summary>The cluster has as many members or voters as it may have.</summary>
     TooManyMembers = 9,
 
     /// <summary>A member runs an older version of Loom, which does not know such a change.</summary>
     OldMember = 10,
+
+    /// <summary>One datacenter could acknowledge writes alone, and its loss would take them. Now none can.</summary>
+    QuorumInOneDatacenter = 11,
 }

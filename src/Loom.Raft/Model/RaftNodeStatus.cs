@@ -79,10 +79,13 @@ public sealed record RaftNodeStatus
     public string? Failure { get; init; }
 
     /// <summary>
-    /// Voters that the leader cannot count on now: it does not hear them, or they are more than an election timeout
-    /// behind. As of the leader's last heartbeat; empty where no leader is known.
+    /// Voters that the leader cannot count on now: it does not hear them, they write nothing, or they are more than an
+    /// election timeout behind. As of the leader's last heartbeat; empty where no leader is known.
     /// </summary>
     public IReadOnlyList<MemberId> MissingVoters { get; init; } = [];
+
+    /// <summary>As <see cref="MissingVoters"/>, for the members of all roles.</summary>
+    public IReadOnlyList<MemberId> MissingMembers { get; init; } = [];
 
     /// <summary>
     /// On the leader: voters that it hears, and that do not hear each other. Without this leader they may form no
@@ -94,7 +97,14 @@ public sealed record RaftNodeStatus
     /// What may be lost from here on, e.g. "You can lose any one datacenter.": without <see cref="MissingVoters"/>
     /// and across <see cref="CutLinks"/>, and what it was with all members well. Empty before formation.
     /// </summary>
-    public string Placement { get; init; } = "";
+    public string Placement
+    {
+        get => field ?? LazyPlacement?.Value ?? "";
+        init;
+    }
+
+    /// <summary>The first reader makes the text, so that neither its cost nor its failure is the loop's (E11).</summary>
+    internal Lazy<string>? LazyPlacement { get; init; }
 
     /// <summary>
     /// On the leader: what the autopilot does now for what may be lost, and why. Elsewhere null.

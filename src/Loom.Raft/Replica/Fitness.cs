@@ -28,18 +28,11 @@ internal sealed class Fitness(
 
     private readonly StallWatch flush = new(options.ElectionTimeout / 2);
     private readonly StallWatch apply = new(ApplyLimit);
-    private readonly StallWatch commit = new(options.ElectionTimeout);
     private readonly FlushPace pace = new();
     private long askAgainAt;
 
     /// <summary>When to look again.</summary>
     public long NextLook { get; private set; } = long.MaxValue;
-
-    /// <summary>The disk here has flushed nothing for half an election timeout, though there is something to flush.</summary>
-    public bool DiskHangs { get; private set; }
-
-    /// <summary>On a leader: for an election timeout nothing was committed, though there are entries that wait for it.</summary>
-    public bool CommitHangs { get; private set; }
 
     /// <summary>After every step.</summary>
     public void Check(long now)
@@ -62,9 +55,6 @@ internal sealed class Fitness(
     {
         flush.Look(now, log.WriteSequence, log.DurableSequence);
         apply.Look(now, applyQueue.HandedOver, applyQueue.Applied);
-        DiskHangs = flush.IsOverdue(now);
-        commit.Look(now, core.Role == RaftRole.Leader ? log.LastIndex : 0, core.Commit);
-        CommitHangs = commit.IsOverdue(now);
         NextLook = long.MaxValue;
         if (core.Role != RaftRole.Leader)
         {

@@ -24,6 +24,7 @@ internal sealed class MembershipRequests(
     ReplicaOptions options,
     RaftCore core,
     ConsensusDriver consensus,
+    VoterProbe probe,
     ApplyQueue applyQueue,
     ReplicaEffects effects
 )
@@ -173,13 +174,13 @@ internal sealed class MembershipRequests(
 
         core.Peers(peers);
         PlannedChange planned = new MembershipPlan(newest.Configuration, IsInStep).Apply(change);
-        List<MemberId> missing = Missing(askedAt);
-        bool mayStillAnswer = now - askedAt < options.ElectionTimeout;
-        if (mayStillAnswer && missing.Exists(id => IsVoter(newest.Configuration, id) || IsVoter(planned.Wanted, id)))
+        if (planned.Wanted is { } wanted && !probe.IsKnown(now, askedAt, newest.Configuration, wanted))
         {
             return null;
         }
 
+        List<MemberId> missing = [];
+        core.MissingMembers(missing);
         planned = planned.Prove(newest.Configuration, missing, change.AcceptRisk);
         if (planned.Wanted is null)
         {
@@ -207,9 +208,6 @@ internal sealed class MembershipRequests(
         }
 
         return null;
-
-        static bool IsVoter(Configuration? configuration, MemberId id) =>
-            configuration?.Find(id)?.Role == MemberRole.Voter;
 
         bool KnowsItsPlace(MemberId id) => peers.Exists(p => p.Id == id && Promotion.Knows(p, newest.Index));
 
@@ -249,18 +247,6 @@ internal sealed class MembershipRequests(
         return core.Configurations[0].Index > since && change.Steps.Any(step => step.Kind == MemberStepKind.Add)
             ? new MembershipOutcome(RaftErrorCode.OutcomeLost)
             : null;
-    }
-
-    /// <summary>
-    /// Who has said nothing since the change was asked for, and voters that still lack what was committed a while ago.
-    /// A member that was heard before may be dead by now, and the change could leave the cluster without a majority. So
-    /// each voter has an election timeout to show that it is there.
-    /// </summary>
-    private List<MemberId> Missing(long askedAt)
-    {
-        List<MemberId> missing = [.. peers.Where(p => p.LastHeard <= askedAt).Select(p => p.Id)];
-        core.MissingVoters(missing);
-        return missing;
     }
 
     private bool Hears(long now, PeerView peer) => now - peer.LastHeard < options.ElectionTimeout;

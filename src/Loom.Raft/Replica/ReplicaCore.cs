@@ -69,7 +69,14 @@ internal sealed class ReplicaCore
 
         LeaderIntake intake = new(options.Id, consensus, proposer, origins, effects.Forward);
         Transfers transfers = new(options, core, consensus, effects);
-        changes = new MembershipRequests(options, core, consensus, applyQueue, effects);
+        changes = new MembershipRequests(
+            options,
+            core,
+            consensus,
+            new VoterProbe(options, core, consensus, log),
+            applyQueue,
+            effects
+        );
         calls = new ReplicaCalls(
             core,
             consensus,
@@ -83,7 +90,7 @@ internal sealed class ReplicaCore
             effects.Forward
         );
         fitness = new Fitness(options, core, log, applyQueue, exchange, transfers, effects);
-        status = new StatusPicture(options, core, log, gate, applyQueue, exchange, checkpoints, fitness, effects);
+        status = new StatusPicture(options, core, log, gate, applyQueue, exchange, checkpoints, effects);
         log.AdvanceApplied(opened.Index);
     }
 

@@ -13,7 +13,6 @@ internal sealed class StatusPicture(
     ApplyQueue applyQueue,
     StateExchange exchange,
     Checkpoints checkpoints,
-    Fitness fitness,
     ReplicaEffects effects
 )
 {
@@ -36,12 +35,7 @@ internal sealed class StatusPicture(
         }
 
         List<MemberId> missing = [];
-        core.MissingVoters(missing);
-        if (core.Role == RaftRole.Leader && (fitness.CommitHangs || fitness.DiskHangs))
-        {
-            missing.AddRange(WithHungDisks().Except(missing).ToArray());
-        }
-
+        core.MissingMembers(missing);
         return new RaftNodeStatus
         {
             ClusterId = options.ClusterId,
@@ -63,7 +57,8 @@ internal sealed class StatusPicture(
             Failure = effects.Failure?.Message,
             LogBytes = log.SizeBytes,
             Peers = rows,
-            MissingVoters = missing,
+            MissingMembers = missing,
+            MissingVoters = missing.FindAll(id => IsVoter(id) || core.Configuration.OutgoingVoters.Contains(id)),
             CutLinks = core.Role == RaftRole.Leader ? CutLinks() : [],
             CheckpointIndex = checkpoints.Index,
             QuarantinedAt = exchange.QuarantinedAt,
@@ -83,18 +78,6 @@ internal sealed class StatusPicture(
         }
 
         return all[last].Configuration.FeatureLevel;
-    }
-
-    /// <summary>
-    /// Voters that answer, and write nothing. Where the others commit without them, they are soon known to be behind.
-    /// This leader itself is not, nor is a voter that every write waits for.
-    /// </summary>
-    private IEnumerable<MemberId> WithHungDisks()
-    {
-        IEnumerable<MemberId> others = fitness.CommitHangs
-            ? peers.Where(peer => peer.Match <= core.Commit && IsVoter(peer.Id)).Select(peer => peer.Id)
-            : [];
-        return fitness.DiskHangs ? others.Append(options.Id) : others;
     }
 
     private bool IsVoter(MemberId id) => core.Configuration.Find(id)?.Role == MemberRole.Voter;

@@ -15,7 +15,7 @@ internal sealed class ChangeProof(Configuration current, Configuration wanted, I
 
     private readonly PlacementProof before = PlacementProof.Of(current, missing);
     private readonly PlacementProof after = PlacementProof.Of(wanted, missing);
-    private readonly Configuration joint = JointConsensus.Towards(current, wanted) ?? wanted;
+    private readonly Configuration joint = JointConsensus.Through(current, wanted);
 
     /// <summary>Less may be lost afterwards.</summary>
     public bool ToleratesLess => after.ToleratesLessThan(before);

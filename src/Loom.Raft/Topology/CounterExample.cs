@@ -41,6 +41,6 @@ internal static class CounterExample
             : "all voters that are left stand in one datacenter, and a write needs two";
     }
 
-    private static string Listed(string[] names) =>
+    public static string Listed(string[] names) =>
         names.Length == 1 ? names[0] : $"{string.Join(", ", names[..^1])} and {names[^1]}";
 }

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
 namespace Loom.Raft;
@@ -61,8 +62,7 @@ public static class FurtherLosses
     {
         ArgumentNullException.ThrowIfNull(configuration);
         ArgumentNullException.ThrowIfNull(lost);
-        LossSearch losses = new(configuration);
-        return losses.Survives(losses.SetOf(lost));
+        return new LossSearch(configuration).Survives(lost);
     }
 
     /// <summary>
@@ -105,7 +105,35 @@ public static class FurtherLosses
         IReadOnlyCollection<CutLink> cuts
     )
     {
-        LossSearch losses = new(configuration, cuts);
-        return losses.AnyMembers(losses.SetOf(lost)).Any;
+        LossSearch losses = new(configuration);
+        MemberId[] left = [.. configuration.Voters.Union(configuration.OutgoingVoters).Except(lost)];
+        CutLink[] open = [.. cuts.Where(cut => left.Contains(cut.One) && left.Contains(cut.Other))];
+
+        // Cuts make the voters of a datacenter unequal, so each loss is tried. No cluster of today survives more.
+        return open.Length == 0
+            ? losses.FatalMembers(lost).Length - 1
+            : Enumerable
+                .Range(0, (ConfigurationLimits.MaxVoters / 2) + 1)
+                .TakeWhile(size => SetsOf(left, size).All(set => Survives(losses, [.. lost, .. set], open)))
+                .Count() - 1;
     }
+
+    /// <summary>A quorum needs voters that all hear each other: of two that do not, one counts.</summary>
+    private static bool Survives(LossSearch losses, MemberId[] lost, CutLink[] cuts) =>
+        losses.Survives(lost)
+        && (
+            Array.Find(cuts, cut => !lost.Contains(cut.One) && !lost.Contains(cut.Other)) is not { } open
+            || Survives(losses, [.. lost, open.One], cuts)
+            || Survives(losses, [.. lost, open.Other], cuts)
+        );
+
+    private static IEnumerable<MemberId[]> SetsOf(MemberId[] voters, int size) =>
+        size == 0
+            ?
+            [
+                [],
+            ]
+            : voters.SelectMany(
+                (one, at) => SetsOf(voters[(at + 1)..], size - 1).Select(rest => (MemberId[])[one, .. rest])
+            );
 }

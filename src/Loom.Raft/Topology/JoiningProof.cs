@@ -12,10 +12,7 @@ internal static class JoiningProof
     /// <param name="missing">Members that cannot be counted on now.</param>
     public static string? Loss(Configuration current, Configuration wanted, IReadOnlyCollection<MemberId> missing)
     {
-        if (
-            !wanted.Members.Any(member => member.Role == MemberRole.Joining && current.Find(member.Id) is null)
-            || wanted.Members.Any(member => member is { Role: MemberRole.Joining, Datacenter.Length: 0 })
-        )
+        if (!CanBeProved(current, wanted))
         {
             return null;
         }
@@ -30,6 +27,20 @@ internal static class JoiningProof
             ? $"once the new member votes, less may be lost: {proof.Difference}; add it as a standby, or add several as learners and promote them in one step; or {ChangeProof.WayToAccept}"
             : null;
     }
+
+    /// <summary>
+    /// Why the new members could never vote; null: they can, or none is added. The leader promotes them by itself, and
+    /// nothing that it does by itself may put a quorum into one datacenter (E10). So no reason helps here.
+    /// </summary>
+    public static string? SpreadLoss(Configuration current, Configuration wanted) =>
+        CanBeProved(current, wanted) && QuorumSpread.LostTo(wanted, Voting(wanted)) is { } sole
+            ? $"once the new member votes, {QuorumSpread.Risk(sole)}; add it as a standby, or add it as a learner and promote it with a reason (--accept-risk)"
+            : null;
+
+    /// <summary>A member is added to become a voter, and the places of all such members are known.</summary>
+    private static bool CanBeProved(Configuration current, Configuration wanted) =>
+        wanted.Members.Any(member => member.Role == MemberRole.Joining && current.Find(member.Id) is null)
+        && !wanted.Members.Any(member => member is { Role: MemberRole.Joining, Datacenter.Length: 0 });
 
     private static Configuration Voting(Configuration configuration) =>
         configuration with

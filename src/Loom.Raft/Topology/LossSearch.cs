@@ -1,187 +1,113 @@
-using System.Numerics;
 using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// Tries losses of members and datacenters as bit sets, smallest first. Exhaustive: with 15 voters these are at most
-/// 2^15 sets.
-/// A superset of a fatal loss is fatal, so the first size that holds a fatal one is the limit.
+/// Finds the smallest losses after which nothing can be committed. A loss is fatal if it takes the majority of a half of
+/// the configuration, or all but one of its datacenters. For each of these there is a worst order in which to lose
+/// things. So only the beginnings of a few orders are tried, each with the quorum that the cluster counts with (E5).
 /// </summary>
 internal sealed class LossSearch
 {
-    private const int MaxMembers = 63;
-
     private readonly CommitQuorum quorum;
+    private readonly MemberId[][] halves;
     private readonly IReadOnlyList<Datacenter> datacenters;
-    private readonly ulong[] membersByDatacenter;
-    private readonly int[] voters;
     private readonly long[] alive;
-    private readonly ulong[] cuts;
 
     /// <param name="configuration">The configuration, joint or not.</param>
-    /// <param name="cuts">Members that do not hear each other.</param>
-    public LossSearch(Configuration configuration, params IEnumerable<CutLink> cuts)
+    public LossSearch(Configuration configuration)
     {
         quorum = new CommitQuorum(configuration);
-        if (quorum.Count > MaxMembers)
-        {
-            throw new ArgumentException(
-                $"a cluster has at most {MaxMembers} members, not {quorum.Count}",
-                nameof(configuration)
-            );
-        }
-
-        alive = new long[quorum.Count];
-        voters = [.. Enumerable.Range(0, quorum.Count).Where(quorum.IsVoter)];
-        this.cuts =
-        [
-            .. cuts.Where(cut =>
-                    quorum.IsVoter(quorum.PositionOf(cut.One)) && quorum.IsVoter(quorum.PositionOf(cut.Other))
-                )
-                .Select(cut => SetOf([cut.One, cut.Other])),
-        ];
+        halves = configuration.IsJoint
+            ?
+            [
+                [.. configuration.Voters],
+                [.. configuration.OutgoingVoters],
+            ]
+            :
+            [
+                [.. configuration.Voters],
+            ];
         datacenters = Datacenters.Of(configuration);
-        membersByDatacenter =
-        [
-            .. datacenters.Select(d => d.Members.Aggregate(0UL, (set, m) => set | (1UL << quorum.PositionOf(m.Id)))),
-        ];
+        alive = new long[quorum.Count];
     }
 
-    /// <summary>Any so many further voters may be lost; and a smallest fatal set of them.</summary>
-    public (int Any, ulong Fatal) AnyMembers(ulong lostAlready)
+    /// <summary>Whether the voters that are left elect and commit.</summary>
+    public bool Survives(IEnumerable<MemberId> lost)
     {
-        int[] left = [.. voters.Where(v => (lostAlready & (1UL << v)) == 0)];
-        (int any, ulong set) = Smallest(left.Length, i => 1UL << left[i], lostAlready);
-        return (any, Union(set, i => 1UL << left[i]));
-    }
-
-    /// <summary>
-    /// Any so many further datacenters may be lost; and a smallest fatal set of them, as bits by datacenter.
-    /// </summary>
-    public (int Any, ulong Fatal) AnyDatacenters(ulong lostAlready) =>
-        Smallest(datacenters.Count, i => membersByDatacenter[i], lostAlready);
-
-    /// <summary>
-    /// Any so many members may be lost after any so many datacenters; and the datacenters and members of a smallest
-    /// fatal loss of that kind.
-    /// </summary>
-    public (int Any, ulong FatalDatacenters, ulong FatalMembers) AnyMembersAfterDatacenters(
-        int count,
-        ulong lostAlready
-    )
-    {
-        (int Any, ulong, ulong) worst = (int.MaxValue, 0, 0);
-        foreach (ulong set in SetsOf(datacenters.Count, count))
+        Array.Fill(alive, 1);
+        foreach (MemberId id in lost)
         {
-            (int any, ulong fatal) = AnyMembers(Union(set, i => membersByDatacenter[i]) | lostAlready);
-            worst = any < worst.Any ? (any, set, fatal) : worst;
-        }
-
-        return worst;
-    }
-
-    public ulong SetOf(IEnumerable<MemberId> members) =>
-        members.Select(quorum.PositionOf).Where(p => p >= 0).Aggregate(0UL, (set, p) => set | (1UL << p));
-
-    public MemberId[] MembersOf(ulong set)
-    {
-        List<MemberId> ids = new();
-        for (int i = 0; i < quorum.Count; i++)
-        {
-            if ((set & (1UL << i)) != 0)
+            if (quorum.PositionOf(id) is >= 0 and int position)
             {
-                ids.Add(quorum.Ids[i]);
+                alive[position] = 0;
             }
         }
 
-        return [.. ids];
+        return quorum.Reached(alive) >= 1;
     }
 
-    public string[] DatacentersOf(ulong set) =>
-        [.. datacenters.Where((_, i) => (set & (1UL << i)) != 0).Select(d => d.Name)];
-
-    private (int Any, ulong Set) Smallest(int things, Func<int, ulong> membersOf, ulong lostAlready)
-    {
-        for (int size = 0; size <= things; size++)
-        {
-            foreach (ulong set in SetsOf(things, size))
-            {
-                if (!Survives(Union(set, membersOf) | lostAlready))
-                {
-                    return (size - 1, set);
-                }
-            }
-        }
-
-        return (things, 0);
-    }
+    /// <summary>A smallest set of further voters whose loss is fatal, sorted by id. Empty: too many are lost already.</summary>
+    public MemberId[] FatalMembers(IReadOnlyCollection<MemberId> lost) =>
+        [.. Shortest(halves.SelectMany(half => MemberOrders(half, lost)), voter => [voter], lost).Order()];
 
     /// <summary>
-    /// Whether the voters that are left elect and commit. They need a quorum of voters that all hear each other: of two
-    /// that do not, one counts.
+    /// A smallest set of further datacenters whose loss is fatal, sorted by name. Empty: too many members are lost
+    /// already.
     /// </summary>
-    public bool Survives(ulong lost)
+    public string[] FatalDatacenters(IReadOnlyCollection<MemberId> lost) =>
+        NamesOf(Shortest(halves.Select(half => LargestFirst(half, lost)), IdsOf, lost));
+
+    /// <summary>So many datacenters, and the fewest members beside them, whose loss is fatal.</summary>
+    public Loss FatalAfterDatacenters(int count, IReadOnlyCollection<MemberId> lost) =>
+        halves
+            .Select(half => LargestFirst(half, lost))
+            // Where a write needs two datacenters, it is worst that only the largest one and small ones are left.
+            .SelectMany(order =>
+                (Datacenter[][])
+                    [
+                        [.. order.Take(count)],
+                        [.. order.Skip(1).Take(count)],
+                    ]
+            )
+            .Where(gone => gone.Length == count)
+            .Select(gone => new Loss(NamesOf(gone), FatalMembers([.. lost, .. gone.SelectMany(IdsOf)])))
+            .MinBy(loss => loss.Members.Count)!;
+
+    /// <summary>Any order takes the majority. To leave one datacenter alone, the voters of the largest one go last.</summary>
+    private MemberId[][] MemberOrders(MemberId[] half, IReadOnlyCollection<MemberId> lost)
     {
-        if (!IsQuorumLeft(lost))
-        {
-            return false;
-        }
-
-        foreach (ulong cut in cuts)
-        {
-            if ((cut & lost) == 0)
-            {
-                ulong one = cut & (~cut + 1);
-                return Survives(lost | one) || Survives(lost | (cut ^ one));
-            }
-        }
-
-        return true;
+        MemberId[] left = [.. half.Except(lost)];
+        MemberId[] largest = [.. LargestFirst(half, lost).Take(1).SelectMany(IdsOf)];
+        // A voter that leaves has no known place, and never counts as a second datacenter.
+        return [left, [.. left.OrderBy(voter => largest.Contains(voter) || quorum.Configuration.Find(voter) is null)]];
     }
 
-    private bool IsQuorumLeft(ulong lost)
+    /// <summary>By the voters of this half that are left in them. Equal ones keep the order of their names.</summary>
+    private Datacenter[] LargestFirst(MemberId[] half, IReadOnlyCollection<MemberId> lost)
     {
-        for (int i = 0; i < alive.Length; i++)
-        {
-            alive[i] = (lost & (1UL << i)) == 0 ? 1 : 0;
-        }
-
-        return quorum.Reached(alive) >= 1 && quorum.Elected(alive) >= 1;
+        MemberId[] left = [.. half.Except(lost)];
+        return [.. datacenters.OrderByDescending(datacenter => IdsOf(datacenter).Count(left.Contains))];
     }
 
-    private static ulong Union(ulong set, Func<int, ulong> membersOf)
-    {
-        ulong union = 0;
-        for (ulong rest = set; rest != 0; rest &= rest - 1)
-        {
-            union |= membersOf(BitOperations.TrailingZeroCount(rest));
-        }
+    /// <summary>The shortest beginning of any of the orders whose loss is fatal.</summary>
+    private T[] Shortest<T>(
+        IEnumerable<T[]> orders,
+        Func<T, IEnumerable<MemberId>> membersOf,
+        IReadOnlyCollection<MemberId> lost
+    ) =>
+        orders
+            .Select(order =>
+                Enumerable
+                    .Range(0, order.Length + 1)
+                    .Select(length => order[..length])
+                    .FirstOrDefault(gone => !Survives(lost.Concat(gone.SelectMany(membersOf))))
+            )
+            .OfType<T[]>()
+            .MinBy(gone => gone.Length)
+        ?? [];
 
-        return union;
-    }
+    private static IEnumerable<MemberId> IdsOf(Datacenter datacenter) => datacenter.Members.Select(m => m.Id);
 
-    /// <summary>All sets of a size, ascending as numbers (Gosper's hack): the same order on every machine.</summary>
-    private static IEnumerable<ulong> SetsOf(int things, int size)
-    {
-        if (size > things)
-        {
-            yield break;
-        }
-
-        if (size == 0)
-        {
-            yield return 0;
-            yield break;
-        }
-
-        ulong end = 1UL << things;
-        for (ulong set = (1UL << size) - 1; set < end; )
-        {
-            yield return set;
-            ulong lowest = set & (~set + 1);
-            ulong ripple = set + lowest;
-            set = (((ripple ^ set) >> 2) / lowest) | ripple;
-        }
-    }
+    private static string[] NamesOf(Datacenter[] some) => [.. some.Select(d => d.Name).Order(StringComparer.Ordinal)];
 }

@@ -3,11 +3,10 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// How long each member has been unheard, or heard without a gap, as the leader of this term sees it. What an earlier
+/// How long each member has failed, or been well without a gap, as the leader of this term sees it (E12). What an earlier
 /// leader saw is not known, so a new one waits anew.
 /// </summary>
-/// <param name="gap">A member that is unheard for longer is away, ns.</param>
-internal sealed class MemberHealth(long gap)
+internal sealed class MemberHealth
 {
     private readonly SortedDictionary<MemberId, long> since = [];
     private long lastIndex;
@@ -24,7 +23,7 @@ internal sealed class MemberHealth(long gap)
     /// <summary>This member does not lead.</summary>
     public void Forget() => since.Clear();
 
-    /// <summary>Several times in a gap, on the leader.</summary>
+    /// <summary>Several times in an election timeout, on the leader.</summary>
     /// <param name="leader">The leader.</param>
     /// <param name="peers">What it knows of the other members.</param>
     /// <param name="end">The end of its log.</param>
@@ -46,10 +45,23 @@ internal sealed class MemberHealth(long gap)
         }
     }
 
-    /// <summary>The leader hears it, and its data can be served.</summary>
-    public bool IsWell(MemberId id) => id == Leader || (Find(id) is { } peer && HasData(peer) && UnheardFor(id) <= gap);
+    /// <summary>The leader can count on it, and its data can be served.</summary>
+    public bool IsWell(MemberId id) => id == Leader || (Find(id) is { IsMissing: false } peer && HasData(peer));
 
     public long UnheardFor(MemberId id) => Find(id) is { } peer ? Now - peer.LastHeard : 0;
+
+    /// <summary>For so long it has been unheard, or has flushed none of the entries that wait for it.</summary>
+    public long FailedFor(MemberId id) =>
+        Find(id) is { IsMissing: true } peer ? Math.Max(Now - peer.LastHeard, peer.StalledFor) : 0;
+
+    /// <summary>Why a member cannot get a vote now; null: it can.</summary>
+    /// <param name="id">The member.</param>
+    /// <param name="delay">So long it must have been well, ns.</param>
+    public string? WhyUnfit(MemberId id, long delay) =>
+        !IsWell(id) ? "cannot be counted on"
+        : WellFor(id) < delay ? "has been heard for a short time only"
+        : !HasCaughtUp(id) ? "is behind"
+        : null;
 
     /// <summary>Zero: it is not well now.</summary>
     public long WellFor(MemberId id) =>

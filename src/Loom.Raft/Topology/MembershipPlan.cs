@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
@@ -28,6 +29,21 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
             return this;
         }
 
+        if (JoiningProof.SpreadLoss(current, Wanted) is { } never)
+        {
+            return Refused(MembershipRefusal.QuorumInOneDatacenter, never);
+        }
+
+        // Before all else, so that a caller which accepts less tolerance by itself never accepts this, too.
+        string? sole = QuorumSpread.LostTo(current, Wanted);
+        if (sole is not null && string.IsNullOrWhiteSpace(acceptRisk))
+        {
+            return Refused(
+                MembershipRefusal.QuorumInOneDatacenter,
+                $"{QuorumSpread.Risk(sole)}; change other members in the same step, or {ChangeProof.WayToAccept}"
+            );
+        }
+
         string? later = JoiningProof.Loss(current, Wanted, missing);
         if (later is not null && string.IsNullOrWhiteSpace(acceptRisk))
         {
@@ -50,7 +66,7 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
             ? Refused(proof.StopsWrites ? MembershipRefusal.NoQuorumLeft : MembershipRefusal.LessTolerance, reason)
             : this with
             {
-                AcceptedRisk = proof.ToleratesLess || later is not null ? acceptRisk : null,
+                AcceptedRisk = proof.ToleratesLess || later is not null || sole is not null ? acceptRisk : null,
             };
     }
 }
@@ -64,9 +80,6 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
 /// <param name="isInStep">Whether a member holds nearly all of the leader's log.</param>
 internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool> isInStep)
 {
-    /// <summary>The search for what may be lost goes through sets of at most so many members.</summary>
-    public const int MaxMembers = 63;
-
     // Every greeting carries all members, and a member without a connection cannot be mended any more.
     private const int MaxName = 128;
     private const int MaxUrls = 8;
@@ -109,7 +122,12 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             );
         }
 
-        Configuration wanted = current with { Members = [.. members.Values] };
+        Configuration wanted = StandIns.Settle(current, current with { Members = [.. members.Values] });
+        if (ConfigurationLimits.Exceeded(current, JointConsensus.Through(current, wanted)) is { } excess)
+        {
+            return PlannedChange.Refused(MembershipRefusal.TooManyMembers, excess);
+        }
+
         return JointConsensus.CanCommit(wanted)
             ? PlannedChange.To(wanted)
             : PlannedChange.Refused(
@@ -155,14 +173,6 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             );
         }
 
-        if (members.Count >= MaxMembers)
-        {
-            return PlannedChange.Refused(
-                MembershipRefusal.TooManyMembers,
-                $"the cluster has {members.Count} members, and more are not possible; remove one first"
-            );
-        }
-
         if (step.Name.Length > 0 && members.Values.FirstOrDefault(m => m.Name == step.Name) is { } namesake)
         {
             return PlannedChange.Refused(
@@ -189,6 +199,8 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
 
         if (member.Role == MemberRole.Voter)
         {
+            // A stand-in keeps its vote for good.
+            members[id] = member with { IsStandIn = false };
             return null;
         }
 
@@ -214,7 +226,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             return NotFound(id);
         }
 
-        members[id] = member with { Role = MemberRole.Standby };
+        members[id] = member with { Role = MemberRole.Standby, IsStandIn = false };
         return null;
     }
 

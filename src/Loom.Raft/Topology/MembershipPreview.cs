@@ -31,7 +31,7 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
         // Of today's voters the leader knows more than a member that has lost its own connection.
         MemberId[] missing =
         [
-            .. status.MissingVoters,
+            .. status.MissingMembers,
             .. status
                 .Peers.Where(p =>
                     !p.Connected && (status.Role == NodeRole.Leader || current.Find(p.Id)?.Role != MemberRole.Voter)

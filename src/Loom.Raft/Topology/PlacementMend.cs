@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Raft.Model;
 
 namespace Loom.Raft.Topology;
 
@@ -13,7 +14,7 @@ internal sealed record PlacementMend(IReadOnlyList<string> Steps, IReadOnlyList<
 {
     public static PlacementMend Of(IReadOnlyList<PlannedDatacenter> datacenters) =>
         Enumerable
-            .Range(1, datacenters.Max(d => d.Voters))
+            .Range(1, Math.Min(datacenters.Max(d => d.Voters), ConfigurationLimits.MaxVoters / 2))
             .Reverse()
             .Select(most => new Attempt(datacenters, most))
             .MinBy(attempt => (attempt.Added, attempt.Changed))!

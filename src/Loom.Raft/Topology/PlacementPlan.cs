@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
 namespace Loom.Raft;
@@ -19,8 +20,8 @@ public sealed class PlacementPlan
         }
     }
 
-    /// <summary>Most voters that a plan may have: each loss of them is tried.</summary>
-    public static int MaxVoters => 15;
+    /// <summary>Most voters that a plan may have, as a cluster may.</summary>
+    public static int MaxVoters => ConfigurationLimits.MaxVoters;
 
     /// <summary>Most members that a plan may have.</summary>
     public static int MaxMembers => 60;
@@ -60,11 +61,11 @@ public sealed class PlacementPlan
     }
 
     /// <summary>
-    /// One more member, once standbys have the votes of a lost datacenter (<see cref="Autopilot"/>).
+    /// One more member, once standbys stand in for a lost datacenter (<see cref="Autopilot"/>).
     /// </summary>
     private static PlacementAnswer AfterRepair(Configuration configuration)
     {
-        const string Question = "And half a minute later, once standbys have the lost votes?";
+        const string Question = "And half a minute later, once standbys stand in?";
         foreach (Datacenter lost in Topology.Datacenters.Of(configuration))
         {
             MemberId[] missing = [.. lost.Members.Select(m => m.Id)];
@@ -86,18 +87,16 @@ public sealed class PlacementPlan
     private static Configuration Repaired(Configuration configuration, MemberId[] missing)
     {
         while (
-            Swap.Best(
+            VoteMove.Repair(
                 configuration,
                 configuration.Members.Where(m => m.Role == MemberRole.Voter && missing.Contains(m.Id)),
                 configuration.Members.Where(m => m.Role == MemberRole.Standby && !missing.Contains(m.Id)),
-                [],
                 missing
             )
-                is { } swap
-            && PlacementProof.Of(configuration, missing).ToleratesLessThan(swap.Proof)
+                is { } move
         )
         {
-            configuration = swap.Wanted;
+            configuration = move.Wanted;
         }
 
         return configuration;
@@ -125,6 +124,6 @@ public sealed class PlacementPlan
             }
         }
 
-        return new Configuration(goal, members, []);
+        return new Configuration(goal, members, []) { FeatureLevel = FeatureLevel.Newest };
     }
 }

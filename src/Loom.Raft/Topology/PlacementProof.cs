@@ -1,7 +1,7 @@
 namespace Loom.Raft.Topology;
 
 /// <summary>
-/// What may be lost of a configuration while it still elects and commits (E5), shown by trying every loss.
+/// What may be lost of a configuration while it still elects and commits (E5).
 /// Standbys and learners may always be lost: they do not count.
 /// </summary>
 /// <param name="AnyMembers">Any so many members may be lost, wherever they stand; -1: too many are lost
@@ -28,18 +28,16 @@ internal sealed record PlacementProof(
     public static PlacementProof Of(Configuration configuration, params IReadOnlyCollection<MemberId> lost)
     {
         LossSearch losses = new(configuration);
-        ulong already = losses.SetOf(lost);
-        (int members, ulong fatal) = losses.AnyMembers(already);
-        (int datacenters, ulong fatalDatacenters) = losses.AnyDatacenters(already);
-        (int further, ulong afterDatacenters, ulong afterMembers) =
-            datacenters <= 0 ? default : losses.AnyMembersAfterDatacenters(datacenters, already);
+        MemberId[] members = losses.FatalMembers(lost);
+        string[] datacenters = losses.FatalDatacenters(lost);
+        Loss? after = datacenters.Length > 1 ? losses.FatalAfterDatacenters(datacenters.Length - 1, lost) : null;
         return new PlacementProof(
+            members.Length - 1,
+            datacenters.Length - 1,
+            after is null ? 0 : after.Members.Count - 1,
             members,
             datacenters,
-            further,
-            losses.MembersOf(fatal),
-            losses.DatacentersOf(fatalDatacenters),
-            datacenters <= 0 ? null : new Loss(losses.DatacentersOf(afterDatacenters), losses.MembersOf(afterMembers))
+            after
         );
     }
 

@@ -36,27 +36,50 @@ internal static class Promotion
         }
 
         MemberId[] joining = [.. current.Members.Where(m => m.Role == MemberRole.Joining).Select(m => m.Id)];
-        MemberId[] ready = [.. Ready(at, peers, lastIndex, electionTimeout, now)];
+        MemberId[] ready = Allowed(current, [.. Ready(at, peers, lastIndex, electionTimeout, now)]);
         if (ready.Length == 0 || (ready.Length < joining.Length && IsEven(ready.Length) && now - readySince < Patience))
         {
             return null;
         }
 
-        Member[] members =
-        [
-            .. current.Members.Select(m => ready.Contains(m.Id) ? m with { Role = MemberRole.Voter } : m),
-        ];
-        string names = string.Join(", ", members.Where(m => ready.Contains(m.Id)).Select(m => m.Name));
+        string names = string.Join(", ", current.Members.Where(m => ready.Contains(m.Id)).Select(m => m.Name));
         return new ProposedChange(
-            current with
-            {
-                Members = members,
-            },
+            Promoted(current, ready),
             $"{names} {(ready.Length == 1 ? "has" : "have")} caught up and {(ready.Length == 1 ? "becomes a voter" : "become voters")}"
         );
 
         bool IsEven(int more) => (current.Voters.Count() + more) % 2 == 0;
     }
+
+    /// <summary>Why a joining member does not become a voter by itself, for people; null: there is no such member.</summary>
+    public static string? WhyHeldBack(Configuration current)
+    {
+        Member[] joining = [.. current.Members.Where(m => m is { Role: MemberRole.Joining, Datacenter.Length: > 0 })];
+        return
+            joining.ExceptBy(Allowed(current, [.. joining.Select(m => m.Id)]), m => m.Id).FirstOrDefault() is { } held
+            ? $"{held.Label} gets no vote by itself: {QuorumSpread.Risk(held.Datacenter)}. Make it a standby with loom member demote, or promote it with --accept-risk."
+            : null;
+    }
+
+    /// <summary>Those of the members whose votes leave each write in two datacenters (E10).</summary>
+    private static MemberId[] Allowed(Configuration current, MemberId[] ready)
+    {
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("E10-joining-members-take-the-quorum"))
+        {
+            return ready;
+        }
+#endif
+        return ready.Length > 0 && QuorumSpread.LostTo(current, Promoted(current, ready)) is { } sole
+            ? Allowed(current, [.. ready.Except([ready.Last(id => current.Find(id)!.Datacenter == sole)])])
+            : ready;
+    }
+
+    private static Configuration Promoted(Configuration current, MemberId[] ready) =>
+        current with
+        {
+            Members = [.. current.Members.Select(m => ready.Contains(m.Id) ? m with { Role = MemberRole.Voter } : m)],
+        };
 
     /// <summary>
     /// Joining members that could vote now: heard, pinned to one data directory, named, and nearly up to date. Each
@@ -86,6 +109,7 @@ internal static class Promotion
                     && peer.Replicating
                     && peer.Match + Replacement.CaughtUp >= lastIndex
                     && Knows(peer, at.Index)
+                    && !peer.IsMissing
                     && now - peer.LastHeard < electionTimeout
                 )
             );

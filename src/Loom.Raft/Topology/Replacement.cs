@@ -66,9 +66,14 @@ internal static class Replacement
 
             if (Predecessor(current, newcomer) is { } predecessor)
             {
-                if (IsSilent(predecessor.Id, silence))
+                // Two newcomers may have come for the last free place (E11).
+                ProposedChange takeIn = TakeIn(current, newcomer, predecessor);
+                if (
+                    IsSilent(predecessor.Id, silence)
+                    && ConfigurationLimits.Exceeded(current, takeIn.Configuration) is null
+                )
                 {
-                    return TakeIn(current, newcomer, predecessor);
+                    return takeIn;
                 }
             }
             else if (current.Members.FirstOrDefault(m => m.Name == newcomer.Name) is { Incarnation: not 0 } copying)
@@ -85,7 +90,15 @@ internal static class Replacement
         ProposedChange? Promote(Member learner, Member predecessor) =>
             IsSilent(predecessor.Id, silence) && !IsSilent(learner.Id, silence) && HasCaughtUp(learner.Id)
                 ? new(
-                    With(current, m => m.Id != predecessor.Id, learner with { Role = predecessor.Role }),
+                    With(
+                        current,
+                        m => m.Id != predecessor.Id,
+                        learner with
+                        {
+                            Role = predecessor.Role,
+                            IsStandIn = predecessor.IsStandIn,
+                        }
+                    ),
                     $"{learner.Name} ({learner.Id}) has caught up and takes the place of {predecessor.Id} as {predecessor.Role}"
                 )
                 : null;

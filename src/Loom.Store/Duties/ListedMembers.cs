@@ -34,8 +34,8 @@ internal static class ListedMembers
                 .Order(StringComparer.Ordinal),
         ];
 
-        // While a vote is lent, two members do not have the roles that they have in the list.
-        bool isVoteLent = cluster.Members.Any(member => member.Role == MemberRole.Suspended);
+        // While votes are lent, some members do not have the roles that they have in the list.
+        bool isVoteLent = cluster.Members.Any(member => member.Role == MemberRole.Suspended || member.IsStandIn);
         return listed.SequenceEqual(members)
             ? OneLine(
                 options.InitialCluster.Select(member =>

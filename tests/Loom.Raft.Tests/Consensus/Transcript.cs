@@ -167,7 +167,7 @@ internal sealed class Transcript
                 foreach (CoreNode node in nodes)
                 {
                     List<MemberId> missing = [];
-                    node.Core.MissingVoters(missing);
+                    node.Core.MissingMembers(missing);
                     answer.Append(
                         CultureInfo.InvariantCulture,
                         $"{node.Id}: {(missing.Count == 0 ? "all count" : $"without {string.Join(", ", missing)}")}\n"

@@ -34,6 +34,8 @@ public sealed class FeatureLevelTests
         Greet(south, Old);
         Assert.That(west.Formation.OlderMembers.Single().Advice, Does.StartWith("south speaks version 5"));
         Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+        Greet(south, Old with { Newest = FeatureLevel.MemberChanges });
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.MemberChanges));
         Greet(south, ProtocolRange.Own);
         Assert.That(west.Formation.OlderMembers, Is.Empty);
         Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
@@ -71,7 +73,7 @@ public sealed class FeatureLevelTests
         west.Adopt(1, west.Formation.Improved()!);
         HelloAnswer answer = Greet(south, Old);
         Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.TooOld));
-        Assert.That(answer.Reason, Does.Contain("uses version 6").And.Contain("south speaks 5"));
+        Assert.That(answer.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 5"));
         Assert.That(answer.Self.Current, Is.Null);
     }
 
@@ -104,8 +106,8 @@ public sealed class FeatureLevelTests
 
     [TestCase(5, 6, 6)]
     [TestCase(5, 5, 5)]
-    [TestCase(6, 9, 6)]
-    [TestCase(7, 9, 0)]
+    [TestCase(6, 99, FeatureLevel.Newest)]
+    [TestCase(FeatureLevel.Newest + 1, 99, 0)]
     public void Two_members_speak_the_smaller_of_their_newest_versions(int least, int newest, int common) =>
         Assert.That(ProtocolRange.Own.With(new ProtocolRange(least, newest)), Is.EqualTo(common));
 

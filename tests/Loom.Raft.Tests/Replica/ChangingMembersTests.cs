@@ -83,7 +83,7 @@ internal sealed class ChangingMembersTests
     private static List<MemberId> Missing(ReplicaNode node)
     {
         List<MemberId> missing = [];
-        node.Replica.Core.MissingVoters(missing);
+        node.Replica.Core.MissingMembers(missing);
         return missing;
     }
 }

@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 using NUnit.Framework;
 
@@ -7,7 +8,7 @@ namespace Loom.Raft.Tests.Topology;
 
 /// <summary>
 /// An autopilot whose changes are made at once, on a leader that looks four times a second. Each change is checked: it
-/// never lowers what may be lost.
+/// never lowers what may be lost, and never lets one datacenter acknowledge writes alone.
 /// </summary>
 internal sealed class AutopilotRun
 {
@@ -16,26 +17,26 @@ internal sealed class AutopilotRun
 
     private readonly SortedDictionary<MemberId, PeerView> peers;
     private readonly SortedSet<MemberId> away = [];
-    private readonly MemberHealth members;
-    private readonly long patience;
-    private Autopilot autopilot;
+    private readonly MemberHealth members = new();
+    private readonly long gap;
+    private readonly Autopilot autopilot;
     private long now = Second;
 
     /// <param name="initial">The members. The first one leads.</param>
     /// <param name="patience">Seconds until a silent voter gives its vote away.</param>
     /// <param name="gap">Seconds until a silent member is taken for away.</param>
-    public AutopilotRun(Configuration initial, int patience = 30, int gap = 1)
+    /// <param name="level">The feature level of the cluster.</param>
+    public AutopilotRun(Configuration initial, int patience = 30, int gap = 1, int level = FeatureLevel.Newest)
     {
-        this.patience = patience * Second;
-        Current = initial;
+        this.gap = gap * Second;
+        Current = initial with { FeatureLevel = level };
         peers = new(
             initial.Members.ToDictionary(
                 m => m.Id,
                 m => new PeerView(m.Id, End, End + 1, Second, 0, Replicating: true, NeedsSnapshot: false, Forgot: false)
             )
         );
-        members = new MemberHealth(gap * Second);
-        autopilot = new Autopilot(this.patience, members);
+        autopilot = new Autopilot(patience * Second, members);
     }
 
     public Configuration Current { get; private set; }
@@ -70,6 +71,10 @@ internal sealed class AutopilotRun
 
     public void Back(params ulong[] ids) => away.ExceptWith(ids.Select(id => new MemberId(id)));
 
+    /// <summary>An operator's change, with any risk.</summary>
+    public void Change(params MemberStep[] steps) =>
+        Current = new MembershipPlan(Current, _ => true).Apply(new MembershipChange(steps)).Wanted!;
+
     public void See(ulong id, Func<PeerView, PeerView> change) =>
         peers[new MemberId(id)] = change(peers[new MemberId(id)]);
 
@@ -78,20 +83,13 @@ internal sealed class AutopilotRun
     public MemberId Present(IEnumerable<MemberId> members) => members.First(id => !away.Contains(id));
 
     /// <summary>
-    /// Another member begins to lead, and has heard all of them at that moment, as far as it knows. It has seen every
-    /// configuration, unless it was started a moment ago.
+    /// Another member begins to lead, and has heard all of them at that moment, as far as it knows.
     /// </summary>
-    public void Lead(MemberId leader, bool isNew = false)
+    public void Lead(MemberId leader)
     {
         Leader = leader;
         members.Forget();
         autopilot.Forget();
-        if (isNew)
-        {
-            autopilot = new Autopilot(patience, members);
-            autopilot.Note(Current);
-        }
-
         foreach (MemberId id in peers.Keys.ToArray())
         {
             peers[id] = peers[id] with { LastHeard = now };
@@ -126,8 +124,16 @@ internal sealed class AutopilotRun
 
     private void Look()
     {
-        autopilot.Note(Current);
-        members.Look(Leader, [.. peers.Values.Where(p => p.Id != Leader)], End, now);
+        members.Look(
+            Leader,
+            [
+                .. peers
+                    .Values.Where(p => p.Id != Leader)
+                    .Select(p => p with { IsMissing = p.IsMissing || now - p.LastHeard > gap }),
+            ],
+            End,
+            now
+        );
         AutopilotAdvice advice = autopilot.Look(Current, IsSettled);
         Reason = advice.Reason;
         if (advice.Change is not { } change)
@@ -135,8 +141,19 @@ internal sealed class AutopilotRun
             return;
         }
 
-        ChangeProof proof = new(Current, change, away);
-        Assert.That(proof.Refusal(null), Is.Null, advice.Reason);
+        // Additional votes that end take the additional tolerance of members with them.
+        bool endsLoan = change.Voters.Count() == Current.Voters.Count() - 2;
+        Assert.That(
+            new ChangeProof(Current, change, away).Refusal(endsLoan ? "the loan ends" : null),
+            Is.Null,
+            advice.Reason
+        );
+        Assert.That(
+            PlacementProof.Of(change).AnyDatacenters,
+            Is.AtLeast(Math.Min(1, PlacementProof.Of(Current).AnyDatacenters)),
+            advice.Reason
+        );
+        Assert.That(Placements.NeedsTwoDatacenters(change) || !Placements.NeedsTwoDatacenters(Current), advice.Reason);
         Assert.That(JointConsensus.Towards(Current, change), Is.Not.Null, advice.Reason);
         (Current, LastChange, Reason) = (change, advice.Reason, "");
         Changes++;

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -27,27 +28,101 @@ public sealed class AutopilotTests
     }
 
     [Test]
-    public void A_dead_voter_gives_its_vote_to_a_standby_after_30_s()
+    public void A_lost_datacenter_keeps_its_vote_and_the_two_others_get_a_second_one_after_30_s()
     {
         run.Away(5, 6);
         run.Pass(29);
         Assert.That(
             (run.Voters, run.Reason),
-            Is.EqualTo(
-                ("1 3 5", "m5 cannot be counted on now. After 30 s without a word from it a standby gets its vote.")
-            )
+            Is.EqualTo(("1 3 5", "m5 cannot be counted on now. After 30 s of that, standbys stand in for it."))
         );
         run.Pass(2);
         Assert.That(
             (run.Voters, run.LastChange),
-            Is.EqualTo(("1 2 3", "m5 has been unheard for 30 s: m2 gets its vote."))
+            Is.EqualTo(("1 2 3 4 5", "m5 has been unheard for 30 s: it keeps its vote, and m2 and m4 get one each."))
         );
+        Assert.That(run.Reason, Does.EndWith("m2 and m4 vote until all voters have been well for 5 min."));
+        Assert.That(FurtherLosses.OfVoters(run.Current, [new MemberId(5), new MemberId(6)]), Is.EqualTo(1));
+        Assert.That(PlacementProof.Of(run.Current).AnyDatacenters, Is.EqualTo(1), "from the moment of the return");
+    }
+
+    [TestCase("east ~east west south ~south", FeatureLevel.Newest, TestName = "Only one datacenter has a standby left")]
+    [TestCase(
+        "east ~east west south ~south ~west",
+        FeatureLevel.MemberChanges,
+        TestName = "Older members know no stand-ins"
+    )]
+    public void No_vote_moves_where_a_datacenter_would_get_a_majority(string members, int level)
+    {
+        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, members), level: level);
+        run.Away(4, 5);
+        run.Pass(600);
+        Assert.That(run.Changes, Is.Zero);
+        Assert.That(run.Reason, Does.Contain("no standby can help"));
+    }
+
+    /// <summary>Each write needs m3 before and after.</summary>
+    [Test]
+    public void No_vote_moves_where_no_more_could_be_lost()
+    {
+        run = new AutopilotRun(Placements.Of(PlacementGoal.TwoDatacenters, "east east west ~east"));
+        run.Away(2);
+        run.Pass(600);
+        Assert.That(run.Changes, Is.Zero);
+    }
+
+    [Test]
+    public void The_standby_of_a_lost_datacenter_gets_its_vote_if_the_voter_never_returns()
+    {
+        run.Away(5, 6);
+        run.Pass(600);
+        run.Back(6);
+        run.Pass(31);
+        Assert.That(run.Voters, Is.EqualTo("1 2 3 4 6"));
+        run.Pass(300);
+        Assert.That(run.Voters, Is.EqualTo("1 3 6"));
+    }
+
+    /// <summary>An earlier version has moved the vote of south to east.</summary>
+    [Test]
+    public void A_datacenter_without_a_vote_gets_one_after_30_s_through_any_member([Values(5UL, 6UL)] ulong back)
+    {
+        Configuration moved = Placements.Of(PlacementGoal.Majority, "east east west ~west south ~south");
+        run = new AutopilotRun(VoteMove.Of(moved, [moved.Members[4]], [], areLost: true).Wanted);
+        run.Away(11 - back);
+        run.Pass(31);
+        Assert.That(run.Voters, Is.EqualTo($"1 3 {back}"));
+    }
+
+    [Test]
+    public void A_voter_that_answers_and_writes_nothing_gives_its_vote_away()
+    {
+        run.See(5, peer => peer with { IsMissing = true, StalledFor = 30_000_000_000 });
+        run.Pass(31);
         Assert.That(
-            run.Reason,
-            Is.EqualTo(
-                "m5 cannot be counted on now, and has no vote. It gets its vote again when it has been well for 5 min."
-            )
+            (run.Voters, run.LastChange),
+            Is.EqualTo(("1 3 6", "m5 has written nothing for 30 s: m6 gets its vote."))
         );
+    }
+
+    [Test]
+    public void A_stand_in_keeps_its_vote_when_an_operator_removes_the_suspended_member()
+    {
+        run.Away(5);
+        run.Pass(31);
+        Assert.That(run.Current.Members.Where(m => m.IsStandIn).Select(m => m.Name), Is.EqualTo(["m6"]));
+        run.Change(MemberStep.Remove(new MemberId(5)));
+        Assert.That(run.Current.Members.Where(m => m.IsStandIn), Is.Empty);
+    }
+
+    [Test]
+    public void Additional_votes_stay_when_an_operator_removes_the_lost_datacenter()
+    {
+        run.Away(5, 6);
+        run.Pass(31);
+        run.Change(MemberStep.Remove(new MemberId(5)), MemberStep.Remove(new MemberId(6)));
+        run.Pass(3600);
+        Assert.That(run.Voters, Is.EqualTo("1 2 3 4"));
     }
 
     [Test]
@@ -71,7 +146,7 @@ public sealed class AutopilotTests
     /// <summary>More votes would let more be lost, but each write would need more disks.</summary>
     [TestCase(PlacementGoal.Majority)]
     [TestCase(PlacementGoal.TwoDatacenters)]
-    public void A_new_leader_that_does_not_know_whose_votes_they_are_keeps_their_number(PlacementGoal goal)
+    public void Votes_that_older_members_have_moved_come_back_and_keep_their_number(PlacementGoal goal)
     {
         for (int datacenters = 2; datacenters <= 7; datacenters++)
         {
@@ -79,11 +154,11 @@ public sealed class AutopilotTests
             Configuration lent = Placements.Of(goal, members);
             foreach (int suspended in (int[])[4, 6])
             {
-                lent = Swap.With(lent, (lent.Members[suspended], MemberRole.Suspended));
+                lent = VoteMove.Of(lent, [lent.Members[suspended]], [], areLost: true).Wanted;
             }
 
             run = new AutopilotRun(lent);
-            run.Lead(new MemberId(1), isNew: true);
+            run.Lead(new MemberId(1));
             run.Pass(1000, looksEachMinute: 6);
             Assert.That(run.Current.Voters.Count(), Is.EqualTo(5), run.Roles);
         }
@@ -98,12 +173,12 @@ public sealed class AutopilotTests
         run.Pass(299);
         Assert.That(
             (run.Voters, run.Reason),
-            Is.EqualTo(("1 2 3", "m5 is back. It gets its vote again when its datacenter has been well for 1 s more."))
+            Is.EqualTo(("1 2 3 4 5", "All voters are well. m2 and m4 become standbys again in 1 s."))
         );
         run.Pass(3);
         Assert.That(
             (run.Roles, run.LastChange),
-            Is.EqualTo((Usual, "m5 is back and well: it gets its vote again, and m2 becomes a standby."))
+            Is.EqualTo((Usual, "All voters are well: m2 and m4 become standbys again."))
         );
         run.Pass(3600);
         Assert.That(run.Changes, Is.EqualTo(2));
@@ -112,15 +187,15 @@ public sealed class AutopilotTests
     [Test]
     public void A_short_absence_begins_the_5_minutes_anew()
     {
-        run.Away(5, 6);
+        run.Away(5);
         run.Pass(60);
-        run.Back(5, 6);
+        run.Back(5);
         run.Pass(200);
         run.Away(6);
         run.Pass(3);
         run.Back(6);
         run.Pass(290);
-        Assert.That(run.Voters, Is.EqualTo("1 2 3"));
+        Assert.That(run.Voters, Is.EqualTo("1 3 6"));
         run.Pass(15);
         Assert.That(run.Roles, Is.EqualTo(Usual));
     }
@@ -142,22 +217,16 @@ public sealed class AutopilotTests
         run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual), patience: 3, gap: 5);
         run.Away(5, 6);
         run.Pass(10);
-        Assert.That(run.Voters, Is.EqualTo("1 2 3"));
+        Assert.That(run.Voters, Is.EqualTo("1 2 3 4 5"));
         run.Lead(new MemberId(2));
         run.Pass(10);
-        Assert.That((run.Voters, run.Changes), Is.EqualTo(("1 2 3", 1)));
+        Assert.That((run.Voters, run.Changes), Is.EqualTo(("1 2 3 4 5", 1)));
     }
 
     [Test]
     public void One_change_in_60_s()
     {
-        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, "east east west west south ~east ~west ~south"));
-        run.Away(4, 5, 7, 8);
-        run.Pass(31);
-        Assert.That(run.Changes, Is.EqualTo(1));
-        run.Pass(20);
-        Assert.That(run.Changes, Is.EqualTo(1));
-        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, "east east west west south ~east ~east ~east"));
+        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, "east east west west south ~west ~south ~east"));
         run.Away(4, 5);
         run.Pass(89);
         Assert.That(run.Changes, Is.EqualTo(1));
@@ -200,9 +269,10 @@ public sealed class AutopilotTests
                 )
             )
         );
+        run.See(2, peer => peer with { Match = End - 1000, LacksState = false });
         run.See(4, peer => peer with { Match = End - 1000, LacksState = false });
         run.Pass(31);
-        Assert.That(run.Voters, Is.EqualTo("1 3 4"));
+        Assert.That(run.Voters, Is.EqualTo("1 2 3 4 5"));
     }
 
     [Test]
@@ -223,9 +293,8 @@ public sealed class AutopilotTests
     [Test]
     public void A_suspended_member_that_returns_with_an_empty_directory_gets_its_vote_too()
     {
-        run.Away(5, 6);
+        run.Away(5);
         run.Pass(60);
-        run.Back(6);
         Member newcomer = run.Current.Find(new MemberId(5))! with { Id = new MemberId(9), Role = MemberRole.Learner };
         run.Replace(newcomer);
         Assert.That(run.Current.Find(newcomer.Id)?.Role, Is.EqualTo(MemberRole.Suspended));
@@ -235,11 +304,11 @@ public sealed class AutopilotTests
 
     /// <summary>
     /// Members come and go at random, leaders too. <see cref="AutopilotRun"/> checks each change. Afterwards votes stop
-    /// moving, and once all members are back, each has its role again. Where no leader remembers the roles, as much may
+    /// moving, and once all members are back, each has its role again. Where the members are too old to mark stand-ins, as much may
     /// be lost as at first.
     /// </summary>
     [Test]
-    public void It_comes_to_rest_whatever_comes_and_goes([Values] bool leadersAreNew)
+    public void It_comes_to_rest_whatever_comes_and_goes([Values] bool knowsStandIns)
     {
         int changes = 0;
         int seeds = TestRun.IsThorough ? 160 : 16;
@@ -247,11 +316,11 @@ public sealed class AutopilotTests
         {
             Random random = new(seed);
             Configuration initial = Draw(random);
-            run = new AutopilotRun(initial);
+            run = new AutopilotRun(initial, level: knowsStandIns ? FeatureLevel.StandIns : FeatureLevel.First);
             string first = run.Roles;
             for (int i = 0; i < 30; i++)
             {
-                Disturb(random, leadersAreNew);
+                Disturb(random);
                 run.Pass(random.Next(400), looksEachMinute: 12);
             }
 
@@ -259,7 +328,7 @@ public sealed class AutopilotTests
             RequireRest($"{last}, some are away");
             run.Back([.. initial.Members.Select(m => m.Id.Value)]);
             RequireRest($"{last}, all are back");
-            if (!leadersAreNew)
+            if (knowsStandIns)
             {
                 Assert.That(run.Roles, Is.EqualTo(first), last);
             }
@@ -293,7 +362,7 @@ public sealed class AutopilotTests
     }
 
     /// <summary>A member or a datacenter goes or comes, as long as the others can commit.</summary>
-    private void Disturb(Random random, bool leadersAreNew)
+    private void Disturb(Random random)
     {
         Member one = run.Current.Members[random.Next(run.Current.Members.Count)];
         ulong[] which =
@@ -315,7 +384,7 @@ public sealed class AutopilotTests
         }
         else if (which.Contains(run.Leader.Value))
         {
-            run.Lead(run.Present(run.Current.Voters), leadersAreNew);
+            run.Lead(run.Present(run.Current.Voters));
         }
     }
 

@@ -8,7 +8,6 @@ public sealed class JoiningProofTests
 {
     [TestCase("east west south", "east")]
     [TestCase("east east west west south", "east")]
-    [TestCase("east west south", "east east")]
     public void A_voter_after_whose_coming_less_may_be_lost_needs_a_reason(string voters, string added)
     {
         PlannedChange refused = Prove(Cluster(voters), Add(added));

@@ -25,7 +25,7 @@ public sealed class LeaderSeatTests
     public void AllIsWell()
     {
         now = 1000 * Second;
-        members = new MemberHealth(Second);
+        members = new MemberHealth();
         writes.Clear();
         hears = connected = All;
         peers[2] = (now, All);
@@ -188,6 +188,7 @@ public sealed class LeaderSeatTests
             .. peers.Select(p => new PeerView(new MemberId(p.Key), 6000, 6001, p.Value.HeardAt, 0, true, false, false)
             {
                 Hears = p.Value.Hears,
+                IsMissing = now - p.Value.HeardAt > Second,
             }),
         ];
 }

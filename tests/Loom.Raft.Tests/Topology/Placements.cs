@@ -18,7 +18,7 @@ internal static class Placements
                             $"m{i + 1}",
                             w.TrimStart('~'),
                             w[0] == '~' ? MemberRole.Standby : MemberRole.Voter,
-                            [],
+                            [$"http://m{i + 1}:1"],
                             []
                         )
                 ),
@@ -26,4 +26,12 @@ internal static class Placements
             []
         );
     }
+
+    /// <summary>No datacenter can acknowledge a write alone. By counting, and not by the code that is tested.</summary>
+    public static bool NeedsTwoDatacenters(Configuration configuration) =>
+        configuration.Goal == PlacementGoal.TwoDatacenters
+        || configuration
+            .Members.Where(member => member.Role == MemberRole.Voter)
+            .CountBy(member => member.Datacenter)
+            .All(datacenter => 2 * datacenter.Value <= configuration.Voters.Count());
 }

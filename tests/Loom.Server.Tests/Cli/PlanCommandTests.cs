@@ -33,8 +33,8 @@ internal sealed class PlanCommandTests
     [TestCase("east:-1", "'east:-1' is no datacenter with its number of voters")]
     [TestCase("east:1,east:2", "datacenter east is there twice")]
     [TestCase("east:0+3", "the plan has no voter")]
-    [TestCase("east:16", "a plan may have 15 voters and 60 members")]
-    [TestCase("east:2147483647,west:2147483647", "a plan may have 15 voters and 60 members")]
+    [TestCase("east:10", "a plan may have 9 voters and 60 members")]
+    [TestCase("east:2147483647,west:2147483647", "a plan may have 9 voters and 60 members")]
     public async Task A_plan_that_is_none_is_refused(string plan, string problem)
     {
         CommandRun run = await CommandRun.OfAsync("plan", plan);

@@ -73,6 +73,9 @@ internal sealed class ClusterChecker(
     /// <summary>The committed configurations.</summary>
     public MembershipChecker Membership { get; set; } = null!;
 
+    /// <summary>Where the committed entries lie.</summary>
+    public DatacenterChecker Datacenters { get; set; } = null!;
+
     /// <summary>No log holds a configuration that is not committed.</summary>
     public bool IsSettled => members.TrueForAll(m => m.Configurations[^1] <= Membership.Newest.Index);
 
@@ -86,6 +89,8 @@ internal sealed class ClusterChecker(
 
     /// <summary>Entries that a follower committed before any other member (E9).</summary>
     public long Counted { get; private set; }
+
+    public long CommittedTerm(long index) => committed[(int)index].Term;
 
     public void AddMember(IMemberView view) => members.Add(new MemberMemory(view));
 
@@ -622,9 +627,12 @@ internal sealed class ClusterChecker(
             {
                 committed.Add(new(member.Terms[(int)index], facts.Hash, view.Term, facts.IsConfiguration));
                 CheckQuorum(index, member);
+                Datacenters.Committed(index, DatacentersOf(index));
                 if (facts.IsConfiguration)
                 {
-                    Membership.Committed(view.Configurations.First(at => at.Index == index), LogOf);
+                    ConfigurationAt next = view.Configurations.First(at => at.Index == index);
+                    Membership.Committed(next, LogOf);
+                    Datacenters.Committed(next.Configuration);
                 }
             }
         }
@@ -654,6 +662,9 @@ internal sealed class ClusterChecker(
             );
         }
     }
+
+    private IEnumerable<int> DatacentersOf(long index) =>
+        members.Select(m => m.View.Id).Concat(former.Keys).Select(id => HolderOf(id, index)).OfType<int>();
 
     private string Holders(Configuration configuration, long index) =>
         string.Join(

@@ -56,15 +56,39 @@ internal sealed class VoteChecker(SimCluster cluster)
         );
         MemberId[] given = [.. wanted.Voters.Except(voters)];
         MemberId[] taken = [.. voters.Except(wanted.Voters)];
-        Require(given.Length <= 1 && taken.Length <= 1, "votes-moved-together", "more than one vote moves");
+        bool beginsLoan = (given.Length, taken.Length) == (2, 0);
+        bool endsLoan = (given.Length, taken.Length) == (0, 2) && taken.All(id => current.Find(id)!.IsStandIn);
+        Require(
+            (given.Length <= 1 && taken.Length <= 1) || beginsLoan || endsLoan,
+            "votes-moved-together",
+            "more than one vote moves"
+        );
 
         List<MemberId> missing = [.. peers.Where(p => !IsWell(p, now)).Select(p => p.Id)];
         PlacementProof before = PlacementProof.Of(current, missing);
         PlacementProof after = PlacementProof.Of(wanted, missing);
-        Require(!after.ToleratesLessThan(before), "tolerates-less", "less may be lost afterwards");
+        Require(
+            endsLoan ? after.AnyDatacenters >= before.AnyDatacenters : !after.ToleratesLessThan(before),
+            "tolerates-less",
+            "less may be lost afterwards"
+        );
+        Require(
+            !beginsLoan || (before.AnyMembers == 0 && after.AnyMembers > 0),
+            "vote-moved-for-nothing",
+            "two more votes let no further member be lost"
+        );
+        Require(
+            !endsLoan || voters.All(id => id == leader.Id || WellFor(id) >= 10 * patience),
+            "vote-back-too-early",
+            "additional votes end, though a voter was away a moment ago"
+        );
         foreach (PeerView loser in peers.Where(p => taken.Contains(p.Id) && !IsWell(p, now)))
         {
-            Require(now - loser.LastHeard >= patience, "vote-lost-too-early", "a voter was heard a moment ago");
+            Require(
+                Math.Max(now - loser.LastHeard, loser.StalledFor) >= patience,
+                "vote-lost-too-early",
+                "a voter was heard a moment ago"
+            );
             Require(before.ToleratesLessThan(after), "vote-moved-for-nothing", "no more may be lost afterwards");
         }
 
@@ -74,11 +98,14 @@ internal sealed class VoteChecker(SimCluster cluster)
             Require(
                 current.Find(winner.Id)!.Role != MemberRole.Suspended
                     || taken.Any(id => peers.Any(p => p.Id == id && !IsWell(p, now)))
-                    || now - awayAt.GetValueOrDefault(winner.Id, ledSince) >= 10 * patience,
+                    || beginsLoan
+                    || WellFor(winner.Id) >= (after.AnyDatacenters > before.AnyDatacenters ? 1 : 10) * patience,
                 "vote-back-too-early",
                 "a member gets its vote back that was away a moment ago"
             );
         }
+
+        long WellFor(MemberId id) => now - awayAt.GetValueOrDefault(id, ledSince);
 
         void Require(bool holds, string rule, string what)
         {
@@ -97,10 +124,11 @@ internal sealed class VoteChecker(SimCluster cluster)
     /// </summary>
     public static bool AreVotesBack(Configuration initial, Configuration now) =>
         !now.IsJoint
-        && now.Members.All(m => m.Role != MemberRole.Suspended)
+        && now.Members.All(m => m.Role != MemberRole.Suspended && !m.IsStandIn)
         && now.Voters.Count() == initial.Voters.Count()
         && !PlacementProof.Of(now).ToleratesLessThan(PlacementProof.Of(initial));
 
     private bool IsWell(PeerView peer, long now) =>
-        peer is { Forgot: false, LacksState: false } && now - peer.LastHeard <= cluster.Swarm.ElectionTimeout;
+        peer is { Forgot: false, LacksState: false, IsMissing: false }
+        && now - peer.LastHeard <= cluster.Swarm.ElectionTimeout;
 }

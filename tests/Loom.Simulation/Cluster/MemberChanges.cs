@@ -184,6 +184,7 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
         open++;
         cluster.Coverage.Changes++;
         cluster.Checker.Membership.Asked(change);
+        cluster.Checker.Datacenters.Asked(change);
         cluster.Trace.Add(member.Number, "is asked to change the members: {0} steps", change.Steps.Count);
         SimMember.Ticket ticket = member.ChangeMembers(change, patience, completion =>
         {

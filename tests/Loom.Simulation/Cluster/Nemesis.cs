@@ -32,6 +32,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
         Outages outages = new(cluster, random.Split("outages"));
         Repeat("outage", 3 * swarm.Patience, _ => outages.Begin());
+        Repeat("datacenter loss", swarm.Patience, new DatacenterLoss(cluster).Happen);
     }
 
     public void Stop()

@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Simulation.Checkers;
@@ -89,6 +90,9 @@ internal sealed class Coverage
 
     public long VotesMoved { get; set; }
 
+    /// <summary>Datacenters that were lost with their disks, each followed by a recovery.</summary>
+    public long DatacentersLost { get; set; }
+
     /// <summary>Members that came back under another address or with another version, and those that were too old.</summary>
     public long Moved { get; set; }
 
@@ -126,6 +130,7 @@ internal sealed class Coverage
         ChangesRefused += other.ChangesRefused;
         Outages += other.Outages;
         VotesMoved += other.VotesMoved;
+        DatacentersLost += other.DatacentersLost;
         Moved += other.Moved;
         TooOld += other.TooOld;
     }
@@ -177,8 +182,13 @@ internal sealed class SimCluster
             numbers.Add(member.Id, member.Number);
         }
 
-        Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], []);
+        Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], [])
+        {
+            // In most seeds with an autopilot the members can mark stand-ins. In the others they are older.
+            FeatureLevel = Swarm.Patience > 0 && seed % 50 != 39 ? FeatureLevel.StandIns : FeatureLevel.First,
+        };
         Checker.Membership = new MembershipChecker(Initial);
+        Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));
         Nemesis = new Nemesis(this, random.Split("nemesis"));
         Changes = new MemberChanges(this, random.Split("changes"));

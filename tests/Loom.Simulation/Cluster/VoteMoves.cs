@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Host;
-using Loom.Raft.Model;
 using Loom.Simulation.Checkers;
 
 namespace Loom.Simulation.Cluster;
@@ -16,7 +15,6 @@ internal sealed class VoteMoves
     private readonly MemberProcess process;
     private readonly AutopilotDuty duty;
     private readonly VoteChecker checker;
-    private ConfigurationAt noted;
 
     public VoteMoves(SimMember member, MemberProcess process, bool isOn)
     {
@@ -39,14 +37,7 @@ internal sealed class VoteMoves
     /// <summary>After every step, whatever the role.</summary>
     public void Note()
     {
-        RaftCore core = process.Core;
-        if (core.Configurations[^1] != noted)
-        {
-            noted = core.Configurations[^1];
-            duty.Note(core.Configurations);
-        }
-
-        if (core.Role != RaftRole.Leader)
+        if (process.Core.Role != RaftRole.Leader)
         {
             duty.Rest();
             checker.Forget();

@@ -11,7 +11,7 @@ namespace Loom.Simulation.Tests;
 /// </summary>
 internal sealed class SeedTests
 {
-    // More where there is time: LOOM_ROUNDS, .ci/run.
+    // More where there is time: LOOM_ROUNDS, .ci/run full.
     private static readonly int Seeds = TestRun.IsThorough ? 300 : 100;
     private static readonly int SeedsInTwoProcesses = TestRun.IsThorough ? 20 : 5;
 
@@ -40,6 +40,8 @@ internal sealed class SeedTests
         (427410, "the simulator took the disks of two of three voters: it overlooked one that was being removed"),
         (500880, "an open place was taken by one disk, and by the next after that was emptied, which is no fault"),
         (505849, "a leader that did not know whose votes they were gave more votes than there had been"),
+        (69, "the autopilot gave one datacenter a majority, which then acknowledged writes alone"),
+        (120, "a new member became a voter by itself, and gave its datacenter a majority"),
         (625246, "the simulator gave a standby less time than its window of one entry needs to catch up"),
         (631793, "the simulator did not wait the minute after which a leader removes a learner that is gone"),
     ];
@@ -72,6 +74,7 @@ internal sealed class SeedTests
             );
             Assert.That(reports.Sum(r => r.Coverage.OldCopies), Is.GreaterThan(0), "old copies that were found out");
             Assert.That(reports.Sum(r => r.Coverage.VotesMoved), Is.GreaterThan(0), "votes that the autopilot moved");
+            Assert.That(reports.Sum(r => r.Coverage.DatacentersLost), Is.GreaterThan(0), "lost datacenters");
             Assert.That(reports.Sum(r => r.Coverage.Moved), Is.GreaterThan(0), "members that came back elsewhere");
         });
     }

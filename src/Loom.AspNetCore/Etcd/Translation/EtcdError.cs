@@ -186,7 +186,10 @@ internal static class EtcdError
                 NotEnoughStarted
             ),
             MembershipRefusal.TooManyMembers => (StatusCode.ResourceExhausted, ""),
-            MembershipRefusal.OldMember => (StatusCode.FailedPrecondition, ""),
+            MembershipRefusal.OldMember or MembershipRefusal.QuorumInOneDatacenter => (
+                StatusCode.FailedPrecondition,
+                ""
+            ),
             _ => (StatusCode.InvalidArgument, ""),
         };
 

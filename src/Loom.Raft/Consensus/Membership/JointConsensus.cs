@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus.Membership;
@@ -26,13 +27,13 @@ internal static class JointConsensus
             return wanted;
         }
 #endif
-        return wanted.Voters.SequenceEqual(current.Voters)
-            ? wanted
-            : wanted with
-            {
-                OutgoingVoters = [.. current.Voters],
-            };
+        Configuration next = Through(current, wanted);
+        return ConfigurationLimits.Exceeded(current, next) is null ? next : null;
     }
+
+    /// <summary>The configuration itself where the voters stay, else the joint one that leads to it.</summary>
+    public static Configuration Through(Configuration current, Configuration wanted) =>
+        wanted.Voters.SequenceEqual(current.Voters) ? wanted : wanted with { OutgoingVoters = [.. current.Voters] };
 
     /// <summary>
     /// The configuration that a joint one leads to: voters that leave are not among its members any more.

@@ -1,13 +1,14 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Which voters the leader cannot count on: it has not heard them for an election timeout, or they still lack what was
-/// committed an election timeout ago. For what people are told of further losses, for the proof before a change (E7),
-/// and for <see cref="Counters"/>.
+/// Which members the leader cannot count on. It has not heard them for an election timeout, or they still lack what was
+/// committed an election timeout ago, or their match has stood still for two although entries wait for it.
+/// This is the one meaning of "not well" (E12): for status, for the proof before a change, for the autopilot (E7), and for
+/// <see cref="Counters"/>.
 /// A heartbeat has them as bits by position in the configuration at the follower's match: both logs agree on that one.
 /// Where the heartbeat names no match, each side can only take its newest.
 /// </summary>
-internal sealed class MissingVoters(CoreState state)
+internal sealed class MissingMembers(CoreState state)
 {
     private long expected;
     private long nextExpected;
@@ -34,14 +35,21 @@ internal sealed class MissingVoters(CoreState state)
         ulong missing = 0;
         for (int i = 0; i < members.Length; i++)
         {
-            bool counts =
-                members[i].Id == state.Self
-                || (state.Now - members[i].LastHeard <= state.ElectionTimeout && members[i].Match >= expected);
-            missing |= !counts && state.Quorum.IsVoter(i) ? 1UL << i : 0;
+            Progress member = members[i];
+            bool isSelf = member.Id == state.Self;
+            long match = isSelf ? state.Log.Log.DurableIndex : member.Match;
+            member.ObserveMatch(match, state.Log.LastIndex, state.Now);
+            member.IsMissing =
+                IsStalled(member)
+                || (!isSelf && (state.Now - member.LastHeard > state.ElectionTimeout || match < expected));
+            missing |= member.IsMissing ? 1UL << i : 0;
         }
 
         return new VoterBits(state.Quorum.Configuration, missing);
     }
+
+    /// <summary>Where each write waits for this member, the commit index stands still too, and does not show it.</summary>
+    private bool IsStalled(Progress member) => member.StalledFor > 2 * state.ElectionTimeout;
 
     /// <summary>On the leader: the bits for a heartbeat that names this match.</summary>
     public static ulong BitsFor(CoreState leader, long match)

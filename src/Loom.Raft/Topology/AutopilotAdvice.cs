@@ -1,0 +1,20 @@
+using System.Globalization;
+
+namespace Loom.Raft.Topology;
+
+/// <summary>What the leader should do now for the cluster's tolerance, and why, in words for people.</summary>
+/// <param name="Change">The configuration to propose; null: none.</param>
+/// <param name="Reason">One or two sentences, also where there is nothing to do.</param>
+internal sealed record AutopilotAdvice(Configuration? Change, string Reason)
+{
+    public static string Names(IEnumerable<Member> members) =>
+        CounterExample.Listed([.. members.Select(m => m.Name).Order(StringComparer.Ordinal)]);
+
+    public static string Text(long nanoseconds)
+    {
+        long seconds = Math.Max(1, (nanoseconds + 500_000_000) / 1_000_000_000);
+        return seconds < 120
+            ? string.Create(CultureInfo.InvariantCulture, $"{seconds} s")
+            : string.Create(CultureInfo.InvariantCulture, $"{(seconds + 59) / 60} min");
+    }
+}

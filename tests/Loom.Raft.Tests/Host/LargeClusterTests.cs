@@ -1,0 +1,98 @@
+using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Host;
+using Loom.Raft.Tests.Topology;
+using Loom.Raft.Topology;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Host;
+
+/// <summary>E11: no configuration grows beyond its limits, and one that an earlier version let grow ends nothing.</summary>
+public sealed class LargeClusterTests
+{
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task An_emptied_member_of_a_full_cluster_waits_for_a_free_place_and_writes_go_on()
+    {
+        await using RealCluster cluster = Listed(voters: 3, standbys: 60);
+        await cluster.StartAllAsync("m0", "m1", "m2", "m3");
+        RaftNode voter = cluster["m0"];
+        Assert.That(() => Named(voter, "m3").Incarnation, Is.Not.Zero.After(60_000, 20));
+        MemberId old = Named(voter, "m3").Id;
+        await cluster.StopAsync("m3");
+        Directory.Delete(cluster.DirectoryOf("m3"), recursive: true);
+        RaftNode emptied = await cluster.StartAsync("m3");
+        Assert.That(
+            () => string.Join(' ', emptied.Status.Peers.Select(peer => peer.Problem)),
+            Does.Contain("remove a member that is not needed").After(60_000, 20)
+        );
+        _ = await voter.ProposeAsync("goes on"u8.ToArray(), RealCluster.Soon());
+
+        _ = await voter.ChangeMembersAsync(new([MemberStep.Remove(Named(voter, "m62").Id)]), RealCluster.Soon());
+        Assert.That(() => voter.Configuration.Find(old), Is.Null.After(60_000, 20));
+        _ = await emptied.ReadBarrierAsync(RealCluster.Soon());
+    }
+
+    [TestCase(10, 0, "10 voters, and it may have 9; make the other members standbys")]
+    [TestCase(3, 61, "64 members, and it may have 63")]
+    public async Task A_list_that_is_too_large_is_refused(int voters, int standbys, string why)
+    {
+        await using RealCluster cluster = Listed(voters, standbys);
+        Assert.That((await RealCluster.Thrown(() => cluster.StartAsync("m0"))).Message, Does.Contain(why));
+    }
+
+    [Test]
+    public void Voters_that_leave_count_until_the_change_is_done()
+    {
+        Configuration full = Cluster(voters: 3, standbys: 60);
+        MemberStep add = MemberStep.Add(new MemberId(99), "new", "d0", MemberRole.Standby, ["http://new:1"]);
+        Assert.That(
+            Plan(full, add, MemberStep.Remove(new MemberId(1))).Refusal,
+            Is.EqualTo(MembershipRefusal.TooManyMembers)
+        );
+        Assert.That(Plan(full, add, MemberStep.Remove(new MemberId(63))).Wanted, Is.Not.Null);
+    }
+
+    [TestCase(9, false)]
+    [TestCase(8, true)]
+    public void A_tenth_voter_is_refused(int voters, bool isMade)
+    {
+        Configuration current = Cluster(voters, standbys: 1);
+        Member standby = current.Members[^1];
+        Assert.That(Plan(current, MemberStep.Promote(standby.Id)).Wanted is not null, Is.EqualTo(isMade));
+        Assert.That(
+            JointConsensus.Towards(current, VoteMove.Of(current, [], [standby]).Wanted) is not null,
+            Is.EqualTo(isMade)
+        );
+    }
+
+    /// <summary>To try every loss of 61 voters would never end.</summary>
+    [Test]
+    public void A_configuration_that_is_too_large_already_has_a_status_and_can_shrink()
+    {
+        Configuration old = Cluster(voters: 61, standbys: 3);
+        StatusBoard board = new(new MemberId(1), old);
+        board.Publish(new RaftNodeStatus { ClusterId = 1, Leader = new MemberId(1) }, old);
+        Assert.That(board.Status.Placement, Is.EqualTo("You can lose any one datacenter plus nine more nodes."));
+        Configuration smaller = Plan(old, MemberStep.Remove(new MemberId(2))).Wanted!;
+        Assert.That(JointConsensus.Towards(old, smaller), Is.Not.Null);
+    }
+
+    private static Member Named(RaftNode node, string name) => node.Configuration.Members.First(m => m.Name == name);
+
+    private static RealCluster Listed(int voters, int standbys) =>
+        new([
+            .. Enumerable
+                .Range(0, voters + standbys)
+                .Select(i => ($"m{i}", i < voters ? MemberRole.Voter : MemberRole.Standby)),
+        ]);
+
+    private static Configuration Cluster(int voters, int standbys) =>
+        Placements.Of(
+            PlacementGoal.Majority,
+            string.Join(' ', Enumerable.Range(0, voters + standbys).Select(i => $"{(i < voters ? "" : "~")}d{i % 3}"))
+        );
+
+    private static PlannedChange Plan(Configuration current, params MemberStep[] steps) =>
+        new MembershipPlan(current, _ => true).Apply(new MembershipChange(steps));
+}
