@@ -168,6 +168,14 @@ internal static class Program
                 new Option<int>("--keys") { DefaultValueFactory = _ => 1_000_000 },
                 (keys, o, r, token) => SnapshotRun.RunAsync(keys, 3, r, Output(o, "snapshot"), commandLine, token)
             ),
+            Simple(
+                "leases",
+                "time until leases that are due together are gone",
+                output,
+                root,
+                new Option<int>("--leases") { DefaultValueFactory = _ => 100_000 },
+                (leases, o, r, token) => LeaseExpiryRun.RunAsync(leases, r, Output(o, "leases"), commandLine, token)
+            ),
             Streams(commandLine, output, root),
             Hostile(commandLine, output, root),
             JobsCommand.Create(commandLine, output, root),

@@ -140,6 +140,9 @@ public sealed class RaftNode : IRaftNode
     /// </summary>
     public long RecoveredCommitIndex => host.RecoveredCommit;
 
+    /// <summary>The token of the cluster, as the data directory has it. The options may have none.</summary>
+    public string ClusterToken => host.Token;
+
     /// <inheritdoc/>
     public Configuration Configuration => host.Board.Configuration;
 

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 
 namespace Loom.Raft;
@@ -25,6 +26,16 @@ public sealed record RaftSnapshotDescription
 
     /// <summary>The application's header (<see cref="IStateSnapshot.Header"/>).</summary>
     public required ReadOnlyMemory<byte> Header { get; init; }
+
+    /// <summary>
+    /// Whether its cluster had this token. The ids of the members show it. False also if every member was added later,
+    /// with a random id.
+    /// </summary>
+    public bool HasToken(string token) =>
+        Configuration.Members.Any(m =>
+            m.Id == InitialConfiguration.IdOf(token, m.Name)
+            || m.Id == InitialConfiguration.RejoinIdOf(token, m.Name, m.Incarnation)
+        );
 
     /// <summary>Reads a manifest.</summary>
     /// <exception cref="RaftException">Corruption: damaged. CannotOpen: of a version that this build does not

@@ -101,6 +101,7 @@ public static partial class LoomBackup
                 CompactRevision = header.State.CompactRevision,
                 Epoch = header.State.Epoch,
                 Records = header.Content.Records,
+                HasOldToken = backup.Description.HasToken(copy.ClusterToken),
             };
         }
         catch (RaftException fault)

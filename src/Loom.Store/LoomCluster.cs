@@ -37,6 +37,20 @@ public sealed partial class LoomCluster
     }
 
     /// <summary>
+    /// The token of the cluster, for <see cref="LoomOptions.ClusterToken"/> of a new member. It comes from the data
+    /// directory, so this member's options need not have it.
+    /// </summary>
+    /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
+    public string Token
+    {
+        get
+        {
+            access.RequireRoot();
+            return access.Replica.ClusterToken?.Invoke() ?? access.Replica.Options.ClusterToken;
+        }
+    }
+
+    /// <summary>
     /// Makes a place for a new member, and returns it. Then start the member with an empty data directory,
     /// <see cref="LoomOptions.JoinOnly"/>, and a list that holds itself and an address of the cluster. It copies the
     /// data, and then becomes a voter by itself.

@@ -137,7 +137,7 @@ public static class LoomRecovery
         }
     }
 
-    /// <summary>Two survivors, each looked at alone, would make two clusters. So every voter is accounted for.</summary>
+    /// <summary>Two survivors, each looked at alone, would make two clusters. So every member is accounted for.</summary>
     private static LoomSurvivor RequireNoObstacle(LoomRecoveryPlan plan) =>
         plan.Obstacle switch
         {
@@ -146,7 +146,7 @@ public static class LoomRecovery
                 "A quorum of the cluster is left. Start its members with their data directories: nothing is lost then."
             ),
             LoomRecoveryObstacle.OpenVoters => throw Refused(
-                $"These voters may hold more than {plan.Best!.Path}: {string.Join(", ", plan.Open)}. Examine their directories, too, or name them as lost (LoomRecoveryPlan.Of)."
+                $"These members may hold more than {plan.Best!.Path}: {string.Join(", ", plan.Open)}. Examine their directories, too, or name them as lost (LoomRecoveryPlan.Of)."
             ),
             _ => throw Refused("No directory is in order. Restore a backup, or accept the risk (LoomRecoveryPlan.Of)."),
         };

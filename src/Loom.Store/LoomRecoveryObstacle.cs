@@ -15,6 +15,6 @@ public enum LoomRecoveryObstacle
     /// <summary>A quorum is left. Its members only have to be started, and nothing is lost.</summary>
     QuorumLeft,
 
-    /// <summary>Some voters may hold more than the best directory (<see cref="LoomRecoveryPlan.Open"/>).</summary>
+    /// <summary>Some members may hold more than the best directory (<see cref="LoomRecoveryPlan.Open"/>).</summary>
     OpenVoters,
 }

@@ -25,13 +25,13 @@ public sealed record LoomRecoveryPlan
     public IReadOnlyList<string> Missing { get; init; } = [];
 
     /// <summary>
-    /// Names of the voters of which no directory was examined, not even a damaged one. One of them may hold more than the
-    /// best.
+    /// Names of the members of which no directory was examined, not even a damaged one; standbys too. One of them may hold
+    /// more than the best.
     /// </summary>
     public IReadOnlyList<string> NotExamined { get; init; } = [];
 
     /// <summary>
-    /// Names of the voters that may hold more than the best directory, for all that is known. No directory of theirs is
+    /// Names of the members that may hold more than the best directory, for all that is known. No directory of theirs is
     /// in order, and they were not named as lost. No cluster begins while there is one.
     /// </summary>
     public IReadOnlyList<string> Open { get; init; } = [];
@@ -54,7 +54,7 @@ public sealed record LoomRecoveryPlan
 
     /// <summary>Compares directories of one cluster.</summary>
     /// <param name="survivors">All that are left.</param>
-    /// <param name="lost">Names of the voters that are lost for good, so that nothing can say what they held.</param>
+    /// <param name="lost">Names of the members that are lost for good, so that nothing can say what they held.</param>
     /// <param name="acceptRisk">Why a damaged or outdated directory may be the best one, and why a cluster may begin
     /// although a quorum is left. Null: neither may.</param>
     /// <exception cref="LoomException">CannotOpen: they are of different clusters.</exception>
@@ -88,16 +88,16 @@ public sealed record LoomRecoveryPlan
         }
 
         SurvivingVoters voters = new(best, ranked);
-        string[] missing = voters.NamesWithout(ranked.Where(one => one.Problem is null).Append(best));
-        string[] notExamined = voters.NamesWithout(survivors);
-        string[] open = [.. (accepts ? notExamined : missing).Except(lost ?? [])];
+        LoomSurvivor[] usable = [.. ranked.Where(one => one.Problem is null), best];
+        string[] notExamined = voters.MembersWithout(survivors);
+        string[] open = [.. (accepts ? notExamined : voters.MembersWithout(usable)).Except(lost ?? [])];
         bool hasQuorum = voters.HaveQuorum;
         return new LoomRecoveryPlan
         {
             Survivors = compared,
             Best = best,
             PassedOver = [.. ranked.TakeWhile(one => one != best)],
-            Missing = missing,
+            Missing = voters.VotersWithout(usable),
             NotExamined = notExamined,
             Open = open,
             MayLose = voters.OthersCanCommit,

@@ -28,4 +28,10 @@ public sealed record LoomRestoreReport
 
     /// <summary>Records in it.</summary>
     public required long Records { get; init; }
+
+    /// <summary>
+    /// The new cluster has the token of the backup's cluster. Then the old members must stay stopped: a member that is
+    /// started with an empty directory cannot always tell the two clusters apart.
+    /// </summary>
+    public bool HasOldToken { get; init; }
 }

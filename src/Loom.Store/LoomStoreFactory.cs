@@ -58,7 +58,7 @@ internal static class LoomStoreFactory
             // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
             events = new EventKeeper(journal, node, copy);
             await WaitUntilReplayedAsync(node, cancellationToken).ConfigureAwait(false);
-            if (copy.InitialCluster.Count <= 1 && node.Configuration.Members.Count <= 1)
+            if (copy.InitialCluster.Count <= 1 && IsAlone(node))
             {
                 await WaitUntilReadyAsync(node, cancellationToken).ConfigureAwait(false);
             }
@@ -75,6 +75,7 @@ internal static class LoomStoreFactory
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
                 Certificates = MonitorCertificates(copy),
+                ClusterToken = () => node.ClusterToken,
             };
             new PageAnswers(replica, metrics.Times).Register(node.Questions);
             replica.AnswerDoctor();
@@ -141,6 +142,12 @@ internal static class LoomStoreFactory
         }
     }
 
+    /// <summary>A first member whose directory was emptied has no cluster yet, or is not in the one that it joins.</summary>
+    private static bool IsAlone(RaftNode node) =>
+        node.Status is { ClusterId: not 0 } status
+        && node.Configuration.Members is [var only]
+        && only.Id == status.MemberId;
+
     /// <summary>The failed file operation that ended an open, also where a thread of the member met it.</summary>
     private static Exception? FileFailure(Exception? failure) =>
         failure switch
@@ -166,6 +173,11 @@ internal static class LoomStoreFactory
         if (ListedMembers.Contradiction(options, cluster) is { } contradiction)
         {
             log.LogWarning(StoreEvents.MembersDiffer, "{Contradiction}", contradiction);
+        }
+
+        if (ListedMembers.FormsAlone(options, cluster) is { } alone)
+        {
+            log.LogWarning(StoreEvents.MembersDiffer, "{FirstFlags}", alone);
         }
 
         if (ListedMembers.OverruledGoal(options, cluster) is { } goal)

@@ -47,14 +47,27 @@ internal sealed class SurvivingVoters
         );
 
     /// <summary>Names of the voters that have none of these directories.</summary>
-    public string[] NamesWithout(IEnumerable<LoomSurvivor> directories)
+    public string[] VotersWithout(IEnumerable<LoomSurvivor> directories) =>
+        NamesWithout(directories, static one => one.Voters);
+
+    /// <summary>
+    /// Names of the members that have none of these directories, whatever their role. A standby holds the log, too, and
+    /// may have got a vote after the directories that are here heard their last entry.
+    /// </summary>
+    public string[] MembersWithout(IEnumerable<LoomSurvivor> directories) =>
+        NamesWithout(directories, static one => one.Members.Select(m => m.Id));
+
+    private string[] NamesWithout(IEnumerable<LoomSurvivor> directories, Func<Configuration, IEnumerable<MemberId>> ids)
     {
         MemberId[] there = [.. directories.Select(one => one.Member)];
         return
         [
             .. known
                 .SelectMany(one =>
-                    one.Voters.Union(one.OutgoingVoters).Except(there).Select(id => one.Find(id)?.Name ?? id.ToString())
+                    ids(one)
+                        .Union(one.OutgoingVoters)
+                        .Except(there)
+                        .Select(id => one.Find(id)?.Name is { Length: > 0 } name ? name : id.ToString())
                 )
                 .Distinct()
                 .Order(StringComparer.Ordinal),

@@ -37,6 +37,7 @@ internal sealed class Simulation
         try
         {
             simulation.Run();
+            _ = FirstFlags.FirstFlagsModel.Run(seed);
         }
         catch (SimulationFailure seen)
         {

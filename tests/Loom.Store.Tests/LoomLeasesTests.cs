@@ -86,12 +86,12 @@ internal sealed class LoomLeasesTests
         Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new long[] { 2 }));
     }
 
-    /// <summary>Ten thousand at once: an entry ends some, the next look the rest.</summary>
+    /// <summary>An entry ends 1,024 at most.</summary>
     [Test]
     public async Task Many_that_are_due_end_in_parts()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        for (int id = 1; id <= 600; id++)
+        for (int id = 1; id <= 2_500; id++)
         {
             await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), id);
         }

@@ -273,6 +273,21 @@ internal sealed class LoomRecoveryTests
     }
 
     /// <summary>Each of two survivors that is looked at alone is the best: that must show.</summary>
+    /// <summary>The standby d got the vote of c after c had heard its last entry. Then a and b were lost.</summary>
+    [Test]
+    public void A_standby_is_examined_or_named_as_lost_like_a_voter()
+    {
+        LoomSurvivor stale = Of("c") with { Configuration = Among("abcd", "abc") };
+        LoomSurvivor newest = Of("d") with { Configuration = Among("abcd", "abd"), LastIndex = 193 };
+        string[] lost = ["a", "b"];
+        Assert.That(LoomRecoveryPlan.Of([stale], lost).Open, Is.EqualTo(new[] { "d" }));
+        Assert.That(LoomRecoveryPlan.Of([newest], lost).Open, Is.EqualTo(new[] { "c" }));
+
+        LoomRecoveryPlan both = LoomRecoveryPlan.Of([stale, newest], lost);
+        Assert.That((both.Obstacle, both.Best!.Name), Is.EqualTo((LoomRecoveryObstacle.None, "d")));
+        Assert.That(LoomRecoveryPlan.Of([stale], [.. lost, "d"]).Obstacle, Is.EqualTo(LoomRecoveryObstacle.None));
+    }
+
     [Test]
     public void Voters_that_no_directory_speaks_for_are_named()
     {

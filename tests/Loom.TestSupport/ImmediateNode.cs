@@ -53,6 +53,9 @@ public sealed class ImmediateNode : IRaftNode
     /// <summary>Called after each proposal was applied; what it returns is thrown in place of the answer.</summary>
     public Func<RaftException?>? LostAnswer { get; set; }
 
+    /// <summary>Asked at each write: it is applied when the task has completed. Null: at once.</summary>
+    public Func<Task>? Delay { get; set; }
+
     /// <summary>Answer proposals as a deduplicated retry: the outcome without the result.</summary>
     public bool Deduplicates { get; set; }
 
@@ -135,6 +138,21 @@ public sealed class ImmediateNode : IRaftNode
         ReadOnlyMemory<byte> payload,
         bool isReserved,
         CancellationToken cancellationToken = default
+    ) =>
+        Delay is { } delay
+            ? ApplyAfterAsync(delay(), payload, isReserved)
+            : Apply(payload, isReserved, cancellationToken);
+
+    private async ValueTask<ProposalResult> ApplyAfterAsync(Task delay, ReadOnlyMemory<byte> payload, bool isReserved)
+    {
+        await delay.ConfigureAwait(false);
+        return await Apply(payload, isReserved, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    private ValueTask<ProposalResult> Apply(
+        ReadOnlyMemory<byte> payload,
+        bool isReserved,
+        CancellationToken cancellationToken
     )
     {
         cancellationToken.ThrowIfCancellationRequested();

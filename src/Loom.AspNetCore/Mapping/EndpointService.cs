@@ -10,18 +10,13 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    private readonly TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<bool> started = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public override Task StartAsync(CancellationToken cancellationToken)
     {
         HostedApi api = host.GetRequiredKeyedService<HostedApi>(endpoint.Key);
         host.GetRequiredService<IHostApplicationLifetime>()
-            .ApplicationStarted.Register(() =>
-            {
-                api.Start();
-                api.AnswerDoctor(Facts, Certificates);
-                started.SetResult();
-            });
+            .ApplicationStarted.Register(() => started.SetResult(TryStart(api)));
         return base.StartAsync(cancellationToken);
     }
 
@@ -29,7 +24,13 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
     {
         try
         {
-            await started.Task.WaitAsync(stoppingToken).ConfigureAwait(false);
+            bool isStarted = await started.Task.WaitAsync(stoppingToken).ConfigureAwait(false);
+            while (!isStarted)
+            {
+                await Task.Delay(Pause, stoppingToken).ConfigureAwait(false);
+                isStarted = TryStart(host.GetRequiredKeyedService<HostedApi>(endpoint.Key));
+            }
+
             if (endpoint.TakesStrangers && HasOpenRoute() && !await HasUsersAsync(stoppingToken).ConfigureAwait(false))
             {
                 host.GetRequiredService<ILoggerFactory>()
@@ -46,6 +47,23 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
         {
             // The host stops before its cluster is ready.
         }
+    }
+
+    /// <returns>False: the store is not open yet, because another process holds its data directory.</returns>
+    private bool TryStart(HostedApi api)
+    {
+        try
+        {
+            _ = Stores.Find(host, endpoint.StoreName).Status;
+        }
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped)
+        {
+            return false;
+        }
+
+        api.Start();
+        api.AnswerDoctor(Facts, Certificates);
+        return true;
     }
 
     private PortFacts Facts() =>

@@ -182,7 +182,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
             return;
         }
 
-        reads.Add(context, state.Now + state.ElectionTimeout);
+        reads.Add(context, state.Now + (ForwardedReads.Timeouts * state.ElectionTimeout));
         state.Send(
             new Message
             {
@@ -223,9 +223,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         skip = below <= 0 ? 0 : (int)Math.Min(below, m.Entries.Count);
         if (skip > 0 && skip == below && m.Entries[skip - 1].Term != state.Log.TermAt(state.Log.Log.BaseIndex))
         {
-            throw new InvalidOperationException(
-                $"the leader's entry {state.Log.Log.BaseIndex} contradicts the snapshot that this log stands on"
-            );
+            throw LostWrites.From(state.Log.Log.BaseIndex, state.Commit);
         }
 
         return below > 0 || state.Log.Holds(m.Index, m.LogTerm);
@@ -259,9 +257,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 #if LOOM_MUTATIONS
             if (!Diagnostics.Mutations.On("L7-truncate-without-conflict"))
 #endif
-                throw new InvalidOperationException(
-                    $"the leader's entry {first} contradicts a committed one (commit index {state.Commit})"
-                );
+                throw LostWrites.From(first, state.Commit);
         }
 
         ReadOnlySpan<Entry> rest = AsSpan(entries)[skip..];

@@ -2,10 +2,16 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// Read requests that this member sent to its leader, oldest first. Bounded in number and in time: what the leader does
-/// not answer within E, or before the leader changes, is refused here, and the replica asks again.
+/// not answer in time, or before the leader changes, is refused here, and the replica asks again.
 /// </summary>
 internal sealed class ForwardedReads
 {
+    /// <summary>
+    /// Election timeouts for which an answer counts: longer than a caller waits. The leader answers once it has committed,
+    /// which takes long on slow disks. The replica asks again much sooner, in case the request was lost.
+    /// </summary>
+    public const int Timeouts = 20;
+
     private const int Limit = 4096;
 
     private readonly List<(ulong Context, long Deadline)> waiting = [];

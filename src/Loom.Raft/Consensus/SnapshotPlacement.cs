@@ -53,9 +53,7 @@ internal sealed class SnapshotPlacement(CoreState state, RoleChanges roles, Foll
         bool held = state.Log.Holds(snapshot.Index, snapshot.Term);
         if (!held && snapshot.Index <= state.Commit)
         {
-            throw new InvalidOperationException(
-                $"the snapshot at {snapshot.Index} contradicts a committed entry (commit index {state.Commit})"
-            );
+            throw LostWrites.From(snapshot.Index, state.Commit);
         }
 
         state.Log.Forget();

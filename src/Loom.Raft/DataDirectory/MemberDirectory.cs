@@ -17,6 +17,7 @@ namespace Loom.Raft.DataDirectory;
 /// DIRECTORY/starts    how often it was started since, and by which processes (StartCounter)
 /// DIRECTORY/peers     how often the others were (PeerMemory)
 /// DIRECTORY/forgotten what it holds is out of date (ForgottenMark)
+/// DIRECTORY/second-cluster  its cluster was formed beside another one (SecondClusterMark)
 /// DIRECTORY/raft/     the log
 /// </code>
 /// One that is damaged or out of date is not used: it only holds the lock, and stands in with an identity that is not
@@ -79,10 +80,9 @@ internal sealed class MemberDirectory : IDisposable
     private string LogPath => $"{path}/raft";
 
     /// <summary>
-    /// False for a single member: no other member can fill it, so damage there is refused. Also false where the flags
-    /// do not say where the others are.
+    /// False where the flags give this member no address: no other member can fill it, so damage there is refused.
     /// </summary>
-    public bool MayRejoin => options.InitialCluster.Count > 1;
+    public bool MayRejoin => options.InitialCluster.Any(member => member.PeerUrls.Count > 0);
 
     /// <summary>
     /// Locks it, and reads or draws the identity, flushed before it returns: it is what the first hello says.
@@ -141,6 +141,19 @@ internal sealed class MemberDirectory : IDisposable
 
     /// <summary>A running member has learned that it has forgotten something; durable on return.</summary>
     public void MarkForgotten(string what) => ForgottenMark.Write(files, path, what);
+
+    /// <inheritdoc cref="SecondClusterMark.Write"/>
+    public RaftException MarkSecondCluster(string what) => SecondClusterMark.Write(files, path, what);
+
+    /// <summary>Not formed: takes the token of the cluster that it joins, and the id that is made of it.</summary>
+    public void TakeToken(string token)
+    {
+        Identity = Identity with { Id = InitialConfiguration.IdOf(token, Identity.Name), Token = token };
+        if (Damage is null)
+        {
+            Identity.Write(files, path);
+        }
+    }
 
     /// <summary>
     /// Puts the damaged directory aside and begins an empty one, with the identity that stood in for it. Returns where
@@ -269,6 +282,7 @@ internal sealed class MemberDirectory : IDisposable
 
     private void Identify()
     {
+        SecondClusterMark.RequireNone(files, path);
         try
         {
             MemberIdentity? identity = MemberIdentity.Read(files, path);

@@ -56,7 +56,9 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
         {
             return new Refusal(
                 HelloVerdict.WrongMember,
-                $"{theirs.Name} ({theirs.From}) is not a member of this cluster"
+                !formed && theyFormed
+                    ? $"the data directory of {Self.Name} is empty, and has not joined the cluster of {theirs.Name}"
+                    : $"{theirs.Name} ({theirs.From}) is not a member of this cluster"
             );
         }
         if (OfName(entry, theirs) is { } namesake)

@@ -10,7 +10,7 @@ namespace Loom.Raft.Formation;
 /// Who this member is to its peers, and who they are to it (E1, N5). The transport's threads and the host's ask here:
 /// everything is under one lock, and nothing in it waits.
 /// Before the cluster is formed, the <see cref="InitialAgreement"/> and <see cref="Rejoin"/> decide how this member
-/// gets into one. No member votes or campaigns before the initial configuration is agreed.
+/// gets into one, and <see cref="FormedClusters"/> says which of the two may. No member votes or campaigns before the initial configuration is agreed.
 /// Afterwards <see cref="Admission"/> decides which peers may connect.
 /// </summary>
 /// <remarks>Lanes exist only between two formed members of one cluster id.</remarks>
@@ -30,6 +30,9 @@ internal sealed class ClusterFormation : IPeerGate
     private readonly PeerAnswers answers;
     private readonly PeerProblems problems;
     private readonly OwnHello self;
+    private readonly FormedClusters formed;
+    private readonly TokenExchange tokens;
+    private readonly Signal changed;
 
     /// <param name="identity">Already flushed (E1), unless it only stands in: what is said in a hello is kept.</param>
     /// <param name="process">Random number of this life of the process: tells a second process with a copy of the
@@ -51,6 +54,7 @@ internal sealed class ClusterFormation : IPeerGate
     )
     {
         this.standing = standing;
+        this.changed = changed;
         memory = standing.Memory;
         agreement = new InitialAgreement(identity, initial, standing.Proposal);
         rejoin = new Rejoin(identity, standing.Self, standing.Seeking);
@@ -74,6 +78,9 @@ internal sealed class ClusterFormation : IPeerGate
         problems = new PeerProblems(log);
         answers = new PeerAnswers(cluster, match, judge, rejoin, problems, changed);
         self = new OwnHello(cluster, agreement, places, standing, process);
+        formed = new FormedClusters(cluster, match, standing.Listens);
+        tokens = new TokenExchange(cluster, standing.Seeking);
+        agreement.Allow(formed.MayForm(agreement.HeldId));
     }
 
     /// <summary>
@@ -117,10 +124,33 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return !cluster.IsFormed && (standing.Seeking || agreement.Decided is null) ? rejoin.Decision : null;
+                return !cluster.IsFormed && (standing.Seeking || agreement.Decided is null) && formed.Chosen is { } id
+                    ? rejoin.DecisionFor(id)
+                    : null;
             }
         }
     }
+
+    /// <summary>Not formed: a member of a cluster has called this one, or has answered it.</summary>
+    public bool HasHeardOfCluster
+    {
+        get
+        {
+            lock (gate)
+            {
+                return formed.Own is not null || formed.Obstacle is not null;
+            }
+        }
+    }
+
+    /// <inheritdoc cref="TokenExchange.Learned"/>
+    public string? LearnedToken => tokens.Learned;
+
+    /// <summary>
+    /// What shows that this member's cluster is a second one, and that both serve (N6). Then this member must end. Null:
+    /// nothing does. Any thread may read it.
+    /// </summary>
+    public string? SecondCluster { get; private set; }
 
     /// <summary>
     /// A formed peer says that this directory has forgotten what it promised, or belongs to no member any more. Then
@@ -213,7 +243,7 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return problems.Text is not null;
+                return problems.Text is not null && (cluster.IsFormed || formed.Obstacle is null);
             }
         }
     }
@@ -225,7 +255,7 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                if (problems.Text is { } problem)
+                if (((cluster.IsFormed ? null : formed.Obstacle) ?? problems.Text) is { } problem)
                 {
                     return problem;
                 }
@@ -235,10 +265,21 @@ internal sealed class ClusterFormation : IPeerGate
                         ? "waiting to join: the leader adds this member when the one that had its name before is silent"
                         : null;
                 }
-                return standing.Seeking ? rejoin.Waiting ?? "no member of the cluster is heard"
-                    : agreement.Decided is not null ? null
-                    : rejoin.Waiting ?? agreement.Waiting;
+                return !standing.Seeking && agreement.Decided is not null ? null
+                    : formed.Own is { } id ? rejoin.WaitingFor(id)
+                    : standing.Seeking ? "no member of the cluster is heard"
+                    : agreement.Waiting;
             }
+        }
+    }
+
+    /// <inheritdoc cref="FormedClusters.EndListening"/>
+    public void EndListening()
+    {
+        lock (gate)
+        {
+            formed.EndListening();
+            agreement.Allow(formed.MayForm(agreement.HeldId));
         }
     }
 
@@ -374,7 +415,7 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
-            return self.To(to, lane);
+            return self.To(to, lane) with { TokenHash = tokens.HashFor(to) };
         }
     }
 
@@ -390,6 +431,12 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
+            if (tokens.Respond(hello) is { } aboutToken)
+            {
+                news = false;
+                return aboutToken;
+            }
+            NoteClusterOf(hello, isAnswer: false);
             // To an older member, today's configuration would be bytes that it does not know.
             bool belongs = match.Mismatch(hello) is null && judge.OfVersion(hello) is null;
             (HelloVerdict verdict, string reason) = judge.Judge(hello, out news);
@@ -405,6 +452,13 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
+            if (answer.Verdict == HelloVerdict.Token)
+            {
+                tokens.Hear(peer, answer.Reason);
+                changed.Set();
+                return answer with { Verdict = HelloVerdict.Forming, Reason = "" };
+            }
+            NoteClusterOf(answer.Self, isAnswer: true);
             if (match.IsOfFormed(answer.Self))
             {
                 directions.Hear(answer.Self);
@@ -415,6 +469,30 @@ internal sealed class ClusterFormation : IPeerGate
                 places.Reached(peer, answer.DialledAt);
             }
             return outcome;
+        }
+    }
+
+    /// <summary>Before the peer is let in or refused: a cluster that refuses this member exists all the same (N6).</summary>
+    private void NoteClusterOf(PeerHello theirs, bool isAnswer)
+    {
+        if (!cluster.IsFormed)
+        {
+            formed.Hear(theirs, isAnswer);
+            agreement.Allow(formed.MayForm(agreement.HeldId));
+            changed.Set();
+            return;
+        }
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("N6-second-cluster-serves"))
+        {
+            return;
+        }
+#endif
+        if (!isAnswer && self.HasLeader && match.IsOfFirstCluster(theirs))
+        {
+            SecondCluster ??=
+                $"{theirs.Name} of the cluster {theirs.ClusterId:x} knows {cluster.Self.Name} with another data directory, and that cluster has a leader";
+            changed.Set();
         }
     }
 }

@@ -51,6 +51,22 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         );
 
     /// <summary>
+    /// The caller's cluster has a leader, and knows this member's name and address with another directory (N6). So this
+    /// directory was empty, and formed a cluster while that one could not be heard. A cluster that began from a backup
+    /// was meant to be a new one. A caller that this cluster knows proves nothing: else each cluster could end the other.
+    /// </summary>
+    public bool IsOfFirstCluster(PeerHello theirs) =>
+        cluster is { IsFormed: true, Self.Origin: 0 }
+        && theirs.ClusterId != cluster.Id
+        && (theirs.TokenHash == cluster.TokenHash || cluster.HasDefaultToken)
+        && !theirs.Leader.IsNone
+        && theirs.Current?.Find(theirs.To) is { Incarnation: not 0 } called
+        && called.Name == Name
+        && called.Incarnation != cluster.Self.Incarnation
+        && cluster.Current.Find(cluster.Self.Id)?.PeerUrls.Any(called.PeerUrls.Contains) == true
+        && !cluster.Current.Members.Any(m => m.Name == theirs.Name && m.Incarnation != 0);
+
+    /// <summary>
     /// One of the two has formed, and has a place for the other. The members of a running cluster change, so its first
     /// list says little: a list counts only where a cluster forms. A stranger who knows no more than the token has no
     /// place, and is told nothing.
@@ -60,7 +76,8 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
             ? HasPlace(cluster.Current, theirs.Name, theirs.PeerUrls)
             : theirs.Current is { } formed && (seeking || HasPlace(formed, Name, cluster.OwnUrls));
 
-    private static bool HasPlace(Configuration formed, string name, IReadOnlyList<string> urls) =>
+    /// <summary>The cluster has a member of this name at one of these addresses, or waits for one.</summary>
+    public static bool HasPlace(Configuration formed, string name, IReadOnlyList<string> urls) =>
         OpenPlace.For(formed, name, urls) is not null
         || formed.Members.Any(m => m.Name == name && m.PeerUrls.Any(urls.Contains));
 

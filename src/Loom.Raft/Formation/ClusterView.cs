@@ -1,5 +1,6 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
+using Loom.Shared;
 
 namespace Loom.Raft.Formation;
 
@@ -34,6 +35,9 @@ internal sealed class ClusterView
 
     /// <summary>Keeps clusters apart before they have an id.</summary>
     public ulong TokenHash { get; }
+
+    /// <summary>The operator has given this member no token.</summary>
+    public bool HasDefaultToken => Self.Token == RaftOptionTable.ClusterToken.Default;
 
     /// <summary>Hash of the list that the cluster forms with, or was formed with.</summary>
     public ulong ListHash { get; }

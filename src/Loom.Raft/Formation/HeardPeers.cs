@@ -77,6 +77,10 @@ internal sealed class HeardPeers(
         if (!cluster.IsFormed)
         {
             agreement.Hear(theirs);
+            if (theirs.ClusterId == 0)
+            {
+                rejoin.HearUnformed(theirs);
+            }
         }
         else if (theirs.ClusterId != 0)
         {

@@ -39,6 +39,7 @@ internal sealed class InitialAgreement
     private readonly MemberId[] others;
     private readonly bool votes;
     private readonly SortedDictionary<MemberId, Said> heard = [];
+    private bool isAllowed;
 
     /// <param name="identity">Who decides.</param>
     /// <param name="list">The members as listed; pins no incarnation.</param>
@@ -52,7 +53,6 @@ internal sealed class InitialAgreement
         votes = list.Find(identity.Id)?.Role == MemberRole.Voter;
         Held = held;
         HeldId = held is null ? 0 : IdOf(held);
-        Decide();
     }
 
     /// <summary>The proposal that is on disk here: what this member announces, and what it holds others to.</summary>
@@ -90,6 +90,19 @@ internal sealed class InitialAgreement
 
     /// <summary>Why a formed peer cannot take this member in, or null.</summary>
     public string? Stuck { get; private set; }
+
+    /// <summary>
+    /// Whether this member may propose and form; at first it may not (N6). The configuration of a formed member that pins
+    /// this directory is taken either way: that cluster exists already.
+    /// </summary>
+    public void Allow(bool mayForm)
+    {
+        if (mayForm != isAllowed)
+        {
+            isAllowed = mayForm;
+            Decide();
+        }
+    }
 
     /// <summary>A hello that was not refused.</summary>
     public void Hear(PeerHello hello)
@@ -129,7 +142,7 @@ internal sealed class InitialAgreement
     private void Decide()
     {
         Wanted = null;
-        if (Decided is not null || !votes)
+        if (Decided is not null || !votes || !isAllowed)
         {
             return;
         }

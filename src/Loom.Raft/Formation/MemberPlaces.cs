@@ -10,6 +10,8 @@ namespace Loom.Raft.Formation;
 /// address says so in its greeting (N5). It was let in under its id, so it is believed, and dialled there from then on.
 /// The leader writes the new address into the log once it has reached the member there: an address that is written
 /// wrongly, or that another machine answers at, never gets that far.
+/// An address that an operator gives has no such proof. So the one at which the member was last reached holds, too,
+/// until the member answers at the new one.
 /// When many members move at once, none reaches another by the log. Then this member's own list helps to find them. A
 /// list decides nothing: who answers must still prove its id. Not thread-safe.
 /// </summary>
@@ -20,6 +22,7 @@ internal sealed class MemberPlaces
     private readonly SortedDictionary<string, IReadOnlyList<string>> hints = new(StringComparer.Ordinal);
     private readonly SortedDictionary<MemberId, Move> moves = [];
     private readonly SortedDictionary<MemberId, Said> said = [];
+    private readonly SortedDictionary<MemberId, IReadOnlyList<string>> reached = [];
     private readonly IReadOnlyList<string>? started;
 
     // Up to this configuration the log is older than the start of this member: it was in the log then, or others knew it.
@@ -101,9 +104,14 @@ internal sealed class MemberPlaces
 
     /// <summary>A member has answered, and was believed.</summary>
     /// <param name="peer">Who.</param>
-    /// <param name="urls">Where it was dialled.</param>
+    /// <param name="urls">Where it was dialled; empty: by a lane that goes where the control lane went.</param>
     public void Reached(MemberId peer, IReadOnlyList<string> urls)
     {
+        if (urls.Count > 0)
+        {
+            Version += reached.GetValueOrDefault(peer)?.SequenceEqual(urls) == false ? 1 : 0;
+            reached[peer] = urls;
+        }
         bool isThere = moves.GetValueOrDefault(peer)?.Urls.SequenceEqual(urls) == true;
 #if LOOM_MUTATIONS
         isThere |= Diagnostics.Mutations.On("N5-address-unproven");
@@ -126,6 +134,10 @@ internal sealed class MemberPlaces
             moves[identity.Id] = new Move(started) { IsReached = true };
         }
         adopted = index;
+        foreach (MemberId gone in reached.Keys.Where(id => (committed.Find(id) ?? newest.Find(id)) is null).ToArray())
+        {
+            _ = reached.Remove(gone);
+        }
         foreach (MemberId id in said.Keys.ToArray())
         {
             // What the log has learned since is newer, unless the other member knew that already.
@@ -174,6 +186,10 @@ internal sealed class MemberPlaces
         if (said.TryGetValue(member.Id, out Said place) && !place.Urls.SequenceEqual(member.PeerUrls))
         {
             return logged with { Elsewhere = place.Urls };
+        }
+        if (reached.TryGetValue(member.Id, out IReadOnlyList<string>? last) && !last.SequenceEqual(member.PeerUrls))
+        {
+            return logged with { Elsewhere = last };
         }
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("N5-list-does-not-help"))

@@ -23,6 +23,9 @@ internal sealed class OwnHello(
     private long lastIndex = standing.LastIndex;
     private MemberId leader;
 
+    /// <summary>This member's cluster has a leader with a quorum, as far as this member knows.</summary>
+    public bool HasLeader => !leader.IsNone;
+
     /// <summary>The directory counts its starts from the moment when it has formed.</summary>
     public void Formed(StartCount startsSince) => starts = startsSince;
 

@@ -20,11 +20,22 @@ namespace Loom.Raft.Formation;
 /// <param name="seeking">It must not keep the id that it is listed with, whatever the cluster pins.</param>
 internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
 {
-    private readonly SortedDictionary<MemberId, PeerHello> heard = [];
+    /// <summary>Two clusters with one token give a name the same id.</summary>
+    private readonly SortedDictionary<(ulong Cluster, MemberId Member), PeerHello> heard = [];
+
+    /// <summary>The incarnations of the members that were last heard with a directory that has not formed.</summary>
+    private readonly SortedDictionary<string, ulong> unformed = new(StringComparer.Ordinal);
     private readonly SortedSet<MemberId> seesItRunning = [];
 
     /// <summary>Who has formed and said what it holds.</summary>
-    public void Hear(PeerHello formed) => heard[formed.From] = formed;
+    public void Hear(PeerHello formed)
+    {
+        heard[(formed.ClusterId, formed.From)] = formed;
+        _ = unformed.Remove(formed.Name);
+    }
+
+    /// <summary>A member of the list has not formed.</summary>
+    public void HearUnformed(PeerHello theirs) => unformed[theirs.Name] = theirs.Incarnation;
 
     /// <summary>A member hears another directory under this name, or does not hear it any more.</summary>
     public void IsRunning(MemberId seenBy, bool running)
@@ -39,29 +50,53 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
         }
     }
 
-    /// <summary>Null: not yet.</summary>
-    public JoinDecision? Decision
+    /// <summary>How to join this cluster; null: not yet.</summary>
+    public JoinDecision? DecisionFor(ulong cluster) =>
+        Newest(cluster) is { } newest && Missing(newest) is null ? Decide(newest) : null;
+
+    /// <summary>What is missing to join this cluster, in words.</summary>
+    public string WaitingFor(ulong cluster)
     {
-        get
-        {
-            foreach (ulong cluster in Clusters())
-            {
-                if (Newest(cluster) is { } newest && Missing(newest) is null)
-                {
-                    return Decide(newest);
-                }
-            }
-            return null;
-        }
+        PeerHello? newest = Newest(cluster);
+        string emptied =
+            $"the cluster {cluster:x} has formed, and this data directory of {identity.Name} was emptied or replaced";
+        bool hasLeader = heard.Values.Any(h => h.ClusterId == cluster && !h.Leader.IsNone);
+        return newest is not null && !hasLeader && Lost(newest) is { } lost
+            ? $"{emptied}. {lost}"
+            : $"{emptied}: it joins as a new member once {(newest is null ? null : Missing(newest)) ?? "all are heard"}";
     }
 
-    /// <summary>What is missing, in words; null: as far as is known, no member has formed.</summary>
-    public string? Waiting =>
-        heard.Values.FirstOrDefault() is { } any
-            ? $"the cluster {any.ClusterId:x} has formed, and this data directory of {identity.Name} was emptied or replaced: it joins as a new member once {(Newest(any.ClusterId) is { } newest ? Missing(newest) : null) ?? "all are heard"}"
-            : null;
-
-    private IEnumerable<ulong> Clusters() => heard.Values.Select(h => h.ClusterId).Distinct();
+    /// <summary>
+    /// What to do when so many voters were heard without their data that the others are no quorum; null: they may be one.
+    /// A voter that is only silent may be working.
+    /// </summary>
+    private string? Lost(PeerHello newest)
+    {
+        Configuration configuration = newest.Current!;
+        Member[] lost =
+        [
+            .. configuration.Members.Where(m =>
+                m.Role == MemberRole.Voter
+                && m.Incarnation
+                    != (
+                        m.Name == identity.Name
+                            ? identity.Incarnation
+                            : unformed.GetValueOrDefault(m.Name, m.Incarnation)
+                    )
+            ),
+        ];
+        CommitQuorum quorum = new(configuration);
+        long[] answers = [.. Enumerable.Repeat(1L, quorum.Count)];
+        foreach (Member voter in lost)
+        {
+            answers[quorum.PositionOf(voter.Id)] = 0;
+        }
+        return quorum.Reached(answers) >= 1
+            ? null
+            : $"No quorum is left without the data of {string.Join(", ", lost.Select(m => m.Name).Order(StringComparer.Ordinal))}. "
+                + $"Bring those directories back, or stop all members and run loom recover on the directory of {newest.Name}. "
+                + "To begin without any data, empty the directories of all members";
+    }
 
     /// <summary>Who knows most of the members of a cluster, and is one of them.</summary>
     private PeerHello? Newest(ulong cluster) =>

@@ -19,6 +19,12 @@ internal sealed record Standing(Member Self, IReadOnlyList<string> ClientUrls)
     public bool Seeking { get; init; }
 
     /// <summary>
+    /// Other members can call it. If it has not formed, it then decides nothing before
+    /// <see cref="ClusterFormation.EndListening"/> (N6).
+    /// </summary>
+    public bool Listens { get; init; }
+
+    /// <summary>
     /// The members as the options list them. A cluster forms with them; later they help to find members that have moved.
     /// </summary>
     public IReadOnlyList<InitialMember> Listed { get; init; } = [];

@@ -10,7 +10,7 @@ internal sealed class FormationWait(ReplicaHost host, RaftNodeOptions options)
 
     /// <summary>
     /// As in a formed cluster calls wait three election timeouts for a leader, here they wait as long for the cluster
-    /// (N5). Once it has formed they wait anew, as long as a request may take:
+    /// (N5), after the time in which an empty directory listens (N6). Once it has formed they wait anew, as long as a request may take:
     /// this member opens its state, and that ends by itself.
     /// </summary>
     public async Task WaitAsync(CancellationToken cancellationToken)
@@ -26,7 +26,7 @@ internal sealed class FormationWait(ReplicaHost host, RaftNodeOptions options)
                 throw CallErrors.Of(RaftErrorCode.Overloaded, WriteOutcome.NotApplied);
             }
             TimeSpan forCluster = TimeSpan.FromTicks(
-                Math.Min(options.RequestTimeout.Ticks, 3 * options.ElectionTimeout.Ticks)
+                Math.Min(options.RequestTimeout.Ticks, (3 * options.ElectionTimeout.Ticks) + (host.ListenTime / 100))
             );
             if (await IsOpenWithinAsync(forCluster, cancellationToken).ConfigureAwait(false))
             {

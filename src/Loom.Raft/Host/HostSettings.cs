@@ -39,6 +39,12 @@ internal sealed record HostSettings
     /// </summary>
     public TimeSpan Silence { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// How long an empty directory listens for the members of a cluster before it forms or joins one (N6). Null:
+    /// <see cref="LaneSettings.CallLimit"/>.
+    /// </summary>
+    public TimeSpan? ListenTime { get; init; }
+
     /// <summary>A voter must have been well for so long before leadership moves to its datacenter (E8).</summary>
     public TimeSpan LeaderHealth { get; init; } = TimeSpan.FromMinutes(1);
 

@@ -12,6 +12,15 @@ internal static class MemberFailure
         {
             log.LogWarning(RaftEvents.MemberLeaves, "This member leaves its cluster: {Reason}", failure.Message);
         }
+        else if (failure is RaftException { Code: RaftErrorCode.Stopped })
+        {
+            // The member has decided to end, and the text says why. A stack trace would look like a fault of Loom.
+            log.LogCritical(
+                RaftEvents.MemberFailed,
+                "This member acknowledges nothing more: {Reason}",
+                failure.Message
+            );
+        }
         else
         {
             log.LogCritical(RaftEvents.MemberFailed, failure, "This member has failed and acknowledges nothing more");

@@ -34,7 +34,7 @@ internal sealed class MemberPeers
         MemberIdentity identity = directory.Identity;
         Configuration initial = log?.Configurations[0].Configuration
             ?? directory.ProposedList
-            ?? InitialConfiguration.Of(context.Options);
+            ?? InitialConfiguration.Of(context.Options, identity.Token);
         Configuration = log?.Configurations[^1].Configuration ?? initial;
         self =
             Configuration.Find(identity.Id) is { } known && (IsDescribed(known) || !IsListed(identity.Name))
@@ -72,7 +72,7 @@ internal sealed class MemberPeers
     /// <summary>
     /// Other members can reach this one. A cluster of one may do without a port; then it takes no further member.
     /// </summary>
-    private bool HasPort => Listened.Count > 0;
+    public bool HasPort => Listened.Count > 0;
 
     private IReadOnlyList<string> Listened =>
         context.Options.ListenPeerUrls.Count > 0 ? context.Options.ListenPeerUrls
@@ -168,6 +168,7 @@ internal sealed class MemberPeers
         Standing standing = new(self, [.. options.AdvertiseClientUrls])
         {
             Seeking = directory.Damage is not null || joinOnly,
+            Listens = HasPort,
             Listed = context.Options.InitialCluster,
             Proposal = directory.Proposal,
         };

@@ -24,6 +24,7 @@ internal sealed class MemberStart : IDisposable
     private readonly MemberDirectory directory;
     private volatile MemberPeers peers;
     private long formedAt;
+    private long listenUntil;
 
     /// <summary>The log that was found or made, and that no replica has yet.</summary>
     private RecoveredLog? found;
@@ -59,6 +60,14 @@ internal sealed class MemberStart : IDisposable
 
     public StatusBoard Board { get; }
 
+    /// <summary>The token of the cluster, as the directory has it.</summary>
+    public string Token => directory.Identity.Token;
+
+    /// <summary>How long an empty directory listens before it decides anything (N6), in ns.</summary>
+    public long ListenTime => context.Settings.ListenTime?.Ticks * 100 ?? context.Settings.Lanes.CallLimit;
+
+    private bool IsListedAlone => context.Options.InitialCluster.Count <= 1;
+
     public MemberPeers Peers => peers;
 
     /// <summary>
@@ -75,13 +84,15 @@ internal sealed class MemberStart : IDisposable
     /// without it now.</exception>
     public RunningReplica? Resume(CancellationToken cancellationToken)
     {
-        // A single voter has formed at once: what is wrong with it is the caller's to see, not the log's.
-        if (found is null && peers.Formation.Decided is { } decided)
+        OpenPort();
+        if (found is not null)
         {
-            _ = Form(decided);
+            AskTheOthers(cancellationToken);
         }
-        peers.Transport.Start();
-        AskTheOthers(cancellationToken);
+        else if (IsListedAlone && directory.Damage is null)
+        {
+            FormAlone(cancellationToken);
+        }
         if (directory.Damage is { } damage)
         {
             return Open(StartOver(damage, cancellationToken));
@@ -100,6 +111,7 @@ internal sealed class MemberStart : IDisposable
             {
                 ExceptionDispatchInfo.Throw(failure);
             }
+            bool isListening = Listen();
             ClusterFormation formation = peers.Formation;
             if (formation.Decided is { } decided)
             {
@@ -119,13 +131,12 @@ internal sealed class MemberStart : IDisposable
                 peers.Transport.Redial();
                 continue;
             }
-            DialTheVoters();
             string? obstacle = formation.Problem;
             if (obstacle != said && !formation.IsRefused)
             {
                 context.PeerLog.LogInformation(RaftEvents.Forming, "Forming: {Problem}", said = obstacle);
             }
-            _ = context.Wake.Wait(1_000_000_000);
+            _ = context.Wake.Wait(isListening ? LookInterval : 1_000_000_000);
         }
         return null;
     }
@@ -144,6 +155,22 @@ internal sealed class MemberStart : IDisposable
     {
         found = null;
         return new ReplicaOpening(context, directory, peers, Board, machine).Open(from);
+    }
+
+    /// <summary>
+    /// A cluster of one forms before the open returns: what is wrong with it is the caller's to see, not the log's. But
+    /// its flags may be those of a first member whose cluster has grown since (N6).
+    /// </summary>
+    private void FormAlone(CancellationToken cancellationToken)
+    {
+        while (peers.HasPort && Listen())
+        {
+            Look(cancellationToken);
+        }
+        if (peers.Formation.Decided is { } decided)
+        {
+            _ = Form(decided);
+        }
     }
 
     /// <summary>
@@ -196,6 +223,10 @@ internal sealed class MemberStart : IDisposable
         JoinDecision? decision;
         while ((decision = peers.Formation.Joining) is null)
         {
+            if (!Listen() && IsListedAlone && !peers.Formation.HasHeardOfCluster)
+            {
+                ExceptionDispatchInfo.Throw(damage);
+            }
             if (context.Now() >= until)
             {
                 throw new CorruptionException(
@@ -203,7 +234,6 @@ internal sealed class MemberStart : IDisposable
                     $"It cannot be filled from the others: {peers.Formation.Problem}.{RecoveryAdvice()}"
                 );
             }
-            DialTheVoters();
             Look(cancellationToken);
         }
         string aside = directory.SetAside();
@@ -225,13 +255,31 @@ internal sealed class MemberStart : IDisposable
             ? ""
             : $" The members that it does not hear may be working: look on their machines. Only if a majority of the voters is lost for good, see what is left: loom recover {directory.Path}.";
 
-    /// <summary>A member that has answered may have named voters that the list lacks.</summary>
-    private void DialTheVoters()
+    /// <summary>Acts on what a directory without a cluster has heard. True: members may still be about to call.</summary>
+    private bool Listen()
     {
+        if (peers.Formation.LearnedToken is { } token)
+        {
+            directory.TakeToken(token);
+            IntroduceAnew(null);
+        }
+        // A member that has answered may have named voters that the list lacks.
         if (peers.Formation.Guide is not null)
         {
             peers.Reconcile(keepFormer: false);
         }
+        if (context.Now() < listenUntil)
+        {
+            return true;
+        }
+        peers.Formation.EndListening();
+        return false;
+    }
+
+    private void OpenPort()
+    {
+        peers.Transport.Start();
+        listenUntil = context.Now() + ListenTime;
     }
 
     private void Look(CancellationToken cancellationToken)
@@ -280,6 +328,6 @@ internal sealed class MemberStart : IDisposable
     {
         peers.Transport.Dispose();
         peers = new MemberPeers(context, directory, made, events, peers.Formation.Guide);
-        peers.Transport.Start();
+        OpenPort();
     }
 }

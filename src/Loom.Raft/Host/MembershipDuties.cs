@@ -125,6 +125,10 @@ internal sealed class MembershipDuties(HostContext context, RunningReplica runni
                 : ForgottenMark.OutOfDate(directory.Path, what);
             context.Inbox.Post(new HostFailed(end));
         }
+        if (formation.SecondCluster is { } proof && !running.Board.HasFailed)
+        {
+            context.Inbox.Post(new HostFailed(directory.MarkSecondCluster(proof)));
+        }
         if (!writingPeers && formation.TakePeersToWrite() is { } peers)
         {
             writingPeers = true;

@@ -77,6 +77,12 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     /// <inheritdoc cref="MemberStart.FormedAt"/>
     public long FormedAt => start.FormedAt;
 
+    /// <inheritdoc cref="MemberStart.ListenTime"/>
+    public long ListenTime => start.ListenTime;
+
+    /// <inheritdoc cref="MemberStart.Token"/>
+    public string Token => start.Token;
+
     /// <inheritdoc cref="MemberStart.RecoveredCommit"/>
     public long RecoveredCommit => start.RecoveredCommit;
 

@@ -42,8 +42,10 @@ internal static class InitialConfiguration
         XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"loom token\n{token}"));
 
     /// <summary>The list as a configuration that pins no incarnation.</summary>
+    /// <param name="options">Hold the list.</param>
+    /// <param name="token">Of the directory, which may know more than the options; null: theirs.</param>
     /// <exception cref="RaftException">CannotOpen: the list contradicts itself or the options.</exception>
-    public static Configuration Of(RaftNodeOptions options)
+    public static Configuration Of(RaftNodeOptions options, string? token = null)
     {
         IReadOnlyList<InitialMember> listed =
             options.InitialCluster.Count > 0
@@ -58,7 +60,7 @@ internal static class InitialConfiguration
         [
             .. listed
                 .Select(m => new Member(
-                    IdOf(options.ClusterToken, m.Name),
+                    IdOf(token ?? options.ClusterToken, m.Name),
                     0,
                     m.Name,
                     m.Datacenter,

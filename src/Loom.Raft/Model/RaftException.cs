@@ -22,6 +22,9 @@ public class RaftException : Exception
     /// <summary>For a write: what is known of it.</summary>
     public WriteOutcome Outcome { get; }
 
+    /// <summary>CannotOpen, because another process holds the data directory. The same open works once that one has ended.</summary>
+    public bool IsDirectoryInUse { get; internal init; }
+
     /// <summary>For a write: how long it had waited in this member. Zero: not at all, or it was not measured.</summary>
     public TimeSpan Waited { get; internal set; }
 }

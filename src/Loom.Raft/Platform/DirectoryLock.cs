@@ -61,7 +61,10 @@ internal sealed class DirectoryLock : IDisposable
         new(
             RaftErrorCode.CannotOpen,
             $"The data directory {directory} is already in use by another process. Stop that process, or choose another directory."
-        );
+        )
+        {
+            IsDirectoryInUse = true,
+        };
 
     /// <summary>
     /// A directory whose name a power cut may take away is an emptied one (E1): every parent of what was made is

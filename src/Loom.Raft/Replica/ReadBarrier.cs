@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 
@@ -7,13 +8,16 @@ namespace Loom.Raft.Replica;
 /// Linearizable reads on every replica (R1): all that wait share one ReadIndex round; one round is out at a time. A
 /// request that arrives after the round was asked joins the next one, because the read index of the running one may be
 /// older than a write that this request must see. Then it waits for apply.
-/// Refused or silent rounds are asked again, under a new context, until each request's own deadline.
+/// Refused or silent rounds are asked again, under a new context, until each request's own deadline. That does not void
+/// the earlier round: its late answer serves the requests that were in it.
 /// Bound: <see cref="ReplicaOptions.MaxWaitingReads"/> → Overloaded.
 /// </summary>
 internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> completions)
 {
     private readonly Queue<(long Index, List<ReadRequest> Requests)> applying = new();
-    private List<ReadRequest> gathering = [];
+    private readonly List<ReadRequest> gathering = [];
+
+    /// <summary>Requests that wait for a read index, in the order of their first rounds.</summary>
     private List<ReadRequest> asked = [];
     private List<ReadRequest> spare = [];
     private ulong context;
@@ -25,6 +29,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     private long RetryAfter => options.HeartbeatInterval / 2;
 
     private long SilenceAfter => options.ElectionTimeout / 2;
+
+    private bool NeedsRound => gathering.Count > 0 || asked.Count > 0;
 
     /// <summary>When <see cref="Sweep"/> is due.</summary>
     public long SweepAt { get; private set; } = long.MaxValue;
@@ -50,6 +56,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("R1-join-asked-round") && outstanding)
         {
+            request.Round = context;
             asked.Add(request);
             return;
         }
@@ -63,36 +70,50 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>The context of a round to ask now, or 0. Everything gathered so far is in it.</summary>
     public ulong NextRound(long now)
     {
-        if (outstanding || gathering.Count == 0 || now < askAt)
+        if (outstanding || !NeedsRound || now < askAt)
         {
             return 0;
         }
 
-        (asked, gathering) = (gathering, asked);
+        context++;
+        foreach (ReadRequest request in gathering)
+        {
+            request.Round = context;
+        }
+
+        asked.AddRange(gathering);
+        gathering.Clear();
         outstanding = true;
         askedAt = now;
         SweepAt = Math.Min(SweepAt, now + SilenceAfter);
-        return ++context;
+        return context;
     }
 
-    /// <summary>An answer of the core; one for an older round is void.</summary>
+    /// <summary>An answer of the core. It serves no request that came after its round was asked.</summary>
     public void OnAnswer(long now, in ReadAnswer answer, long applied)
     {
-        if (!outstanding || !IsCurrent(answer.Context))
-        {
-            return;
-        }
-
+        bool isNewest = answer.Context == context;
         if (answer.Index < 0)
         {
-            AskAgain(now + RetryAfter);
+            if (isNewest && outstanding)
+            {
+                AskAgain(now + RetryAfter);
+            }
+
             return;
         }
 
-        outstanding = false;
+        outstanding &= !isNewest;
+        int served = ServedBy(answer.Context);
+        if (served == 0)
+        {
+            return;
+        }
+
         List<ReadRequest> round = asked;
-        asked = spare;
-        spare = [];
+        (asked, spare) = (spare, []);
+        asked.AddRange(CollectionsMarshal.AsSpan(round)[served..]);
+        round.RemoveRange(served, round.Count - served);
         long index = answer.Index;
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("R1-no-wait-for-apply"))
@@ -104,15 +125,22 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         OnApplied(applied);
     }
 
-    private bool IsCurrent(ulong answered)
+    /// <summary>How many of the asked requests were in this round or in an earlier one.</summary>
+    private int ServedBy(ulong round)
     {
+        int served = asked.Count;
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("R1-older-answer-counts"))
         {
-            return answered <= context;
+            return served;
         }
 #endif
-        return answered == context;
+        while (served > 0 && asked[served - 1].Round > round)
+        {
+            served--;
+        }
+
+        return served;
     }
 
     /// <summary>Completes every round whose index is applied.</summary>
@@ -143,6 +171,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     public void OnLeaderChanged(long now)
     {
         askAt = now;
+        gathering.InsertRange(0, asked);
+        asked.Clear();
         if (outstanding)
         {
             AskAgain(now);
@@ -152,9 +182,6 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     private void AskAgain(long at)
     {
         outstanding = false;
-        asked.AddRange(gathering);
-        gathering.Clear();
-        (asked, gathering) = (gathering, asked);
         askAt = at;
         SweepAt = Math.Min(SweepAt, at);
     }
@@ -172,7 +199,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         {
             SweepAt = askedAt + SilenceAfter;
         }
-        else if (gathering.Count > 0 && askAt > now)
+        else if (NeedsRound && askAt > now)
         {
             SweepAt = askAt;
         }

@@ -29,6 +29,12 @@ internal sealed record LaneSettings
 
     public long BackOffMost { get; init; } = 500_000_000;
 
+    /// <summary>
+    /// A member whose port opens is called within this time by each member that knows it and can reach it. An attempt
+    /// that began before may have to fail first.
+    /// </summary>
+    public long CallLimit => Math.Max(ConnectLimit, BackOffMost) * 5 / 4;
+
     /// <summary>Waiting messages of one lane (P5): twice what one peer may have in flight.</summary>
     public long QueueBytes { get; init; } = 8 * 1024 * 1024;
 

@@ -251,7 +251,10 @@ internal sealed class Peer : IDisposable
         PeerConnections seen = Look();
         try
         {
-            PeerDial.Connect(Urls, context.Settings.ConnectLimit, static _ => { }).Socket.Dispose();
+            // A refusal at an address where the peer never answered says nothing of its process.
+            PeerDial
+                .Connect(control.ReachedAt ?? [.. Target.AllUrls], context.Settings.ConnectLimit, static _ => { })
+                .Socket.Dispose();
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {

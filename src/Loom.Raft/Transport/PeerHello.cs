@@ -326,6 +326,9 @@ internal enum HelloVerdict : byte
 
     /// <summary>The cluster uses a newer version of the protocol than the member speaks.</summary>
     TooOld = 12,
+
+    /// <summary>The caller joins, and has asked for the cluster's token. The text is the token: never log it.</summary>
+    Token = 13,
 }
 
 /// <summary>The answer to a hello; who refuses says why, and the other side logs it.</summary>

@@ -199,7 +199,7 @@ internal sealed class PeerListener : IDisposable
         {
             peer?.DialNow();
         }
-        if (answer.Verdict == HelloVerdict.Forming)
+        if (answer.Verdict is HelloVerdict.Forming or HelloVerdict.Token)
         {
             return null;
         }

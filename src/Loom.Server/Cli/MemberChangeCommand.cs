@@ -40,7 +40,7 @@ internal sealed class MemberChangeCommand
     /// <param name="awaited">The member whose catching up is waited for afterwards; null: none.</param>
     public void SetAction(
         Func<ParseResult, KnownNames, MemberChange[]> changes,
-        Func<ParseResult, IReadOnlyList<ClusterMember>, string>? advice = null,
+        Func<ParseResult, ChangeMembersResponse, string>? advice = null,
         Func<ParseResult, string?>? awaited = null
     ) => common.SetAction(command, async (parsed, session) =>
         {
@@ -69,7 +69,7 @@ internal sealed class MemberChangeCommand
             }
             else if (advice is not null)
             {
-                session.Note(advice(parsed, after.Members));
+                session.Note(advice(parsed, after));
             }
 
             if (!request.DryRun && awaited?.Invoke(parsed) is { } name)

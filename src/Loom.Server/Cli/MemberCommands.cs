@@ -101,7 +101,7 @@ internal static class MemberCommands
                 added.PeerUrls.AddRange(UrlsOf(parsed));
                 return [added];
             },
-            (parsed, members) => StartOf(parsed.GetValue(name)!, members),
+            (parsed, after) => StartOf(parsed.GetValue(name)!, after.Members, after.ClusterToken),
             parsed => parsed.GetValue(wait) ? parsed.GetValue(name) : null
         );
         return command;
@@ -207,7 +207,7 @@ internal static class MemberCommands
             : text;
 
     /// <summary>How the new member is started: a list with itself and the members that are there.</summary>
-    private static string StartOf(string name, IReadOnlyList<ClusterMember> members)
+    private static string StartOf(string name, IReadOnlyList<ClusterMember> members, string token)
     {
         string list = string.Join(
             ',',
@@ -222,6 +222,10 @@ internal static class MemberCommands
         string tls = list.Contains("=https:", StringComparison.Ordinal)
             ? " --peer-cert-file FILE --peer-key-file FILE --peer-trusted-ca-file FILE"
             : "";
-        return $"note: start it with: loom serve --name {name} --data-dir DIR --listen-client-urls URL --initial-cluster-state existing --initial-cluster '{list}'{tls}";
+        string ofCluster =
+            token.Length == 0 || token == RaftOptionTable.ClusterToken.Default
+                ? ""
+                : $" --initial-cluster-token '{token.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+        return $"note: start it with: loom serve --name {name} --data-dir DIR --listen-client-urls URL --initial-cluster-state existing --initial-cluster '{list}'{ofCluster}{tls}";
     }
 }

@@ -38,7 +38,7 @@ internal sealed class RecoverCommand
     private readonly Option<string?> lost = new("--lost")
     {
         HelpName = "names",
-        Description = "voters that are lost for good, so that nothing can say what they held: a,c",
+        Description = "members that are lost for good, so that nothing can say what they held: a,c",
     };
     private readonly Option<bool> dryRun = new("--dry-run")
     {

@@ -9,7 +9,7 @@ namespace Loom.Server.Cli;
 /// <param name="Survivors">What was examined.</param>
 /// <param name="Plan">What follows from it.</param>
 /// <param name="Paths">The directories and reports as they were given.</param>
-/// <param name="Lost">Names of the voters that are lost for good.</param>
+/// <param name="Lost">Names of the members that are lost for good.</param>
 /// <param name="AcceptedRisk">Why a damaged directory may do; null: it may not.</param>
 /// <param name="IsLocal">The best directory is on this machine.</param>
 internal sealed record RecoverSteps(
@@ -34,7 +34,7 @@ internal sealed record RecoverSteps(
             _ => $"Next, {There}",
         };
 
-    /// <summary>Voters of which there is a directory that is not in order.</summary>
+    /// <summary>Members of which there is a directory that is not in order.</summary>
     private string[] Damaged => [.. Plan.Open.Except(Plan.NotExamined)];
 
     private string[] Unknown => [.. Plan.Open.Intersect(Plan.NotExamined)];

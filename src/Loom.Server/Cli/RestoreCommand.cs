@@ -72,6 +72,13 @@ internal static class RestoreCommand
                 .ConfigureAwait(false);
             session.Progress.Clear();
             Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
+            if (report.HasOldToken && report.Members.Members.Any(one => one.PeerUrls.Count > 0))
+            {
+                session.Note(
+                    "warning: the new cluster has the token of the old one. While old members run, an emptied member may join them, or refuse to join. Keep them stopped, or restore with a new --initial-cluster-token"
+                );
+            }
+
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
         });

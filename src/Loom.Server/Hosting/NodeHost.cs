@@ -182,14 +182,14 @@ internal sealed class NodeHost
     }
 
     /// <summary>
-    /// etcd's "existing" says: never form a cluster. Beside others an empty directory then joins them; alone it could
-    /// only form one.
+    /// etcd's "existing" says: never form a cluster. An empty directory then joins the members that it lists, or that
+    /// call it. Without a peer URL it could only form one.
     /// </summary>
     private void RefuseToFormWhatExists()
     {
         if (
             settings.Store.JoinOnly
-            && settings.Store.InitialCluster.Count <= 1
+            && settings.Store.InitialCluster.Count == 0
             && (
                 !Directory.Exists(settings.Store.DataDirectory)
                 || !Directory.EnumerateFileSystemEntries(settings.Store.DataDirectory).Any()
@@ -234,18 +234,20 @@ internal sealed class NodeHost
         GrowingPause pace = new(Environment.TickCount64);
         try
         {
+            Task? barrier = null;
             while (true)
             {
                 try
                 {
-                    using CancellationTokenSource attempt = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                    attempt.CancelAfter(TimeSpan.FromSeconds(1));
-                    await store.ReadBarrierAsync(attempt.Token).ConfigureAwait(false);
+                    // A barrier goes on while the line below is written: with slow disks each one takes over a second.
+                    barrier ??= store.ReadBarrierAsync(stop).AsTask();
+                    await barrier.WaitAsync(TimeSpan.FromSeconds(1), stop).ConfigureAwait(false);
                     break;
                 }
                 catch (Exception exception)
-                    when (exception is LoomException or OperationCanceledException && !stop.IsCancellationRequested)
+                    when (exception is LoomException or TimeoutException && !stop.IsCancellationRequested)
                 {
+                    barrier = exception is TimeoutException ? barrier : null;
                     if (store.Status.Raft.Failure is not null)
                     {
                         return;

@@ -19,8 +19,8 @@ internal sealed class LeaseExpiry(
 {
     private const long RetryMilliseconds = 1000;
 
-    // With four looks a second a thousand leases end in one, as in etcd, unless their keys are many.
-    private const int LeasesPerEntry = 250;
+    // An entry takes a round trip, so each is as full as it may be: 100,000 leases take 98.
+    private const int LeasesPerEntry = CommandLimits.MaxLeases;
     private const int KeysPerEntry = 10_000;
 
     private readonly LeaseDuty duty = new(heartbeat);
@@ -52,24 +52,31 @@ internal sealed class LeaseExpiry(
         );
         if (order != LeaseOrder.Nothing && underWay.IsCompleted && now >= retryAt)
         {
-            List<long> due =
-                order == LeaseOrder.Expire
-                    ? machine.ReadLeases((leases, _) => leases.Due(raft.LogTime, LeasesPerEntry, KeysPerEntry))
-                    : [];
-            due.Sort();
-            underWay = ProposeAsync(new LeaseExpireCommand(raft.Term, due), now, stop);
+            underWay = ExpireAsync(raft, order == LeaseOrder.Expire ? Due(raft) : [], now, stop);
         }
     }
 
+    private List<long> Due(RaftNodeStatus raft)
+    {
+        List<long> due = machine.ReadLeases((leases, _) => leases.Due(raft.LogTime, LeasesPerEntry, KeysPerEntry));
+        due.Sort();
+        return due;
+    }
+
     /// <summary>
-    /// Whether they are due is decided where the entry is applied (T5): one whose renewal went into the log before
-    /// lives on.
+    /// Goes on at once while more are due: a lease waits behind all that were due before it. Whether they are due is
+    /// decided where the entry is applied (T5): one whose renewal went into the log before lives on. An entry that ends
+    /// none may have met another leader, so the next look decides then.
     /// </summary>
-    private async Task ProposeAsync(LeaseExpireCommand command, long now, CancellationToken stop)
+    private async Task ExpireAsync(RaftNodeStatus raft, List<long> due, long now, CancellationToken stop)
     {
         try
         {
-            await propose(command, stop).ConfigureAwait(false);
+            ProposalResult result;
+            do
+            {
+                result = await propose(new LeaseExpireCommand(raft.Term, due), stop).ConfigureAwait(false);
+            } while (result.Outcome.Extra > 0 && (due = Due(raft)).Count > 0);
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
@@ -78,7 +85,7 @@ internal sealed class LeaseExpiry(
                 StoreEvents.LeaseExpiryRetried,
                 exception,
                 "{Count} leases could not be ended, and it will be tried again",
-                command.Ids.Count
+                due.Count
             );
         }
     }

@@ -49,6 +49,16 @@ internal static class ListedMembers
     }
 
     /// <summary>
+    /// One line for the log if these options would form a cluster of one in an empty directory, and the cluster has other
+    /// members; else null. Only their calls prevent that (N6), and a cut network stops the calls.
+    /// </summary>
+    public static string? FormsAlone(LoomOptions options, Configuration cluster) =>
+        !options.JoinOnly && options.InitialCluster.Count <= 1 && cluster.Members.DistinctBy(m => m.Name).Count() > 1
+            ? "The settings list no other member, and the cluster has several. With an empty data directory, this member would form a second cluster unless the others reach it at once. "
+                + "List all members (--initial-cluster, LoomOptions.InitialCluster), and set --initial-cluster-state existing (LoomOptions.JoinOnly)."
+            : null;
+
+    /// <summary>
     /// One line for the log; null: the cluster has the goal that was asked for, or a stricter one than the default.
     /// </summary>
     public static string? OverruledGoal(LoomOptions options, Configuration cluster) =>

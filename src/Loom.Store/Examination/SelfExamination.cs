@@ -105,6 +105,7 @@ internal sealed class SelfExamination : IDisposable
             Epoch = status.Epoch,
             FeatureLevel = raft.FeatureLevel,
             Keys = status.Keys,
+            Versions = status.Versions,
             Watches = status.Watches,
             LogBytes = raft.LogBytes,
             SizeInUseBytes = status.SizeInUseBytes,

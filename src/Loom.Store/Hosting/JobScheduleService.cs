@@ -9,8 +9,12 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
 
+    /// <inheritdoc cref="StoreStart.Opened"/>
+    public Task Opened { get; init; } = Task.CompletedTask;
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
         for (TimeSpan pause = Persistence.Pause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
             try

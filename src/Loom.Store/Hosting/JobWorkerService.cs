@@ -11,8 +11,12 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
 
+    /// <inheritdoc cref="StoreStart.Opened"/>
+    public Task Opened { get; init; } = Task.CompletedTask;
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
         while (!stoppingToken.IsCancellationRequested)
         {
             try

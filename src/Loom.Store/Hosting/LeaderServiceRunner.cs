@@ -21,8 +21,12 @@ internal sealed class LeaderServiceRunner<
 
     private readonly ILogger? log = logs?.CreateLogger("Loom.Store.LeaderService");
 
+    /// <inheritdoc cref="StoreStart.Opened"/>
+    public Task Opened { get; init; } = Task.CompletedTask;
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
         TimeSpan pause = options.RestartDelay;
         while (!stoppingToken.IsCancellationRequested)
         {

@@ -51,7 +51,10 @@ public sealed class LoomBuilder
             name,
             options,
             provider.GetService<ILoggerFactory>()
-        ));
+        )
+        {
+            Opened = OpenedOf(provider),
+        });
         return this;
     }
 
@@ -76,7 +79,10 @@ public sealed class LoomBuilder
         Services.AddSingleton<IHostedService>(provider =>
         {
             options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
-            return new JobWorkerService<T>(new LoomJobs(GetStore(provider), queue), provider, options);
+            return new JobWorkerService<T>(new LoomJobs(GetStore(provider), queue), provider, options)
+            {
+                Opened = OpenedOf(provider),
+            };
         });
         return this;
     }
@@ -105,7 +111,10 @@ public sealed class LoomBuilder
             new LoomJobs(GetStore(provider), queue),
             schedule,
             provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobEvents.Category) ?? NullLogger.Instance
-        ));
+        )
+        {
+            Opened = OpenedOf(provider),
+        });
         return this;
     }
 
@@ -147,4 +156,7 @@ public sealed class LoomBuilder
         Services.AddKeyedSingleton(StoreRegistration.KeyOf(Name), source);
         return this;
     }
+
+    private Task OpenedOf(IServiceProvider provider) =>
+        provider.GetKeyedService<StoreStart>(StoreRegistration.KeyOf(Name))?.Opened ?? Task.CompletedTask;
 }

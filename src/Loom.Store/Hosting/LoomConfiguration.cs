@@ -65,6 +65,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(StoreOptionTable.BackupKeyFile, (options, value) => options.BackupKeyFile = value)
         .Add(StoreOptionTable.BackupKeep, (options, value) => options.BackupKeep = value)
         .Add(StoreOptionTable.BackupKeepDays, (options, value) => options.BackupKeepDays = value)
+        .Add(StoreOptionTable.DirectoryLockTimeout, (options, value) => options.DirectoryLockTimeout = value)
         .Add(StoreOptionTable.WatchProgressInterval, (options, value) => options.WatchProgressInterval = value)
         .Add(StoreOptionTable.AuthTokenTimeToLive, (options, value) => options.AuthTokenTimeToLive = value)
         .Add(StoreOptionTable.PasswordCost, (options, value) => options.PasswordCost = value)

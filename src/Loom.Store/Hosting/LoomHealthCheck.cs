@@ -11,7 +11,8 @@ internal enum LoomHealthQuestion
     Live,
 
     /// <summary>
-    /// This member knows a leader and has applied nearly all it knows to be committed: send it traffic.
+    /// This member knows a leader, has passed a read barrier, and has applied nearly all that it knows to be committed:
+    /// send it traffic.
     /// </summary>
     Ready,
 
@@ -27,18 +28,27 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthQuestion quest
 
     private static readonly byte[] AnyKey = [0];
 
-    public Task<HealthCheckResult> CheckHealthAsync(
+    public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,
         CancellationToken cancellationToken = default
     )
     {
-        HealthCheckResult result = Check(start.Status, question);
-        if (question == LoomHealthQuestion.Ready && result.Status == HealthStatus.Healthy && Refusal() is { } refusal)
+        LoomStatus? status = start.Status;
+        HealthCheckResult result = Check(status, question);
+        if (question != LoomHealthQuestion.Ready)
         {
-            result = HealthCheckResult.Unhealthy(refusal, null, result.Data);
+            return result;
         }
 
-        return Task.FromResult(result);
+        if (result.Status != HealthStatus.Healthy)
+        {
+            start.Freshness.Forget();
+            return status is null && start.Awaited is { } awaited ? HealthCheckResult.Unhealthy(awaited) : result;
+        }
+
+        return (Refusal() ?? await start.Freshness.CheckAsync(cancellationToken).ConfigureAwait(false)) is { } refusal
+            ? HealthCheckResult.Unhealthy(refusal, null, result.Data)
+            : result;
     }
 
     /// <summary>

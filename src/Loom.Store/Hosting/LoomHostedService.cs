@@ -1,35 +1,59 @@
+using System.Diagnostics;
+using Loom.Raft;
+using Loom.Shared;
+using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Store.Hosting;
 
 /// <summary>
 /// Opens the store before any other service of the host starts, and closes it after all have stopped (handing
-/// leadership over).
+/// leadership over). If another process holds the data directory, the host starts without the store and is not ready:
+/// in an overlapped restart, the old process is stopped only after the new one has started.
 /// </summary>
 internal sealed class LoomHostedService(
     StoreStart start,
     Func<LoomOptions> readOptions,
-    IEnumerable<StoreConfigurationSource> configurations
+    IEnumerable<StoreConfigurationSource> configurations,
+    IHostApplicationLifetime? lifetime
 ) : IHostedLifecycleService, IDisposable
 {
+    private static readonly TimeSpan LockInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly CancellationTokenSource stop = new();
+    private Task opening = Task.CompletedTask;
     private Task configuring = Task.CompletedTask;
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
         LoomOptions options = readOptions();
-        start.Store.Open(await LoomStoreFactory.OpenAsync(options, cancellationToken).ConfigureAwait(false));
-        ConfigurationStart configuration = new(
-            start,
-            options.LoggerFactory?.CreateLogger("Loom.Store.Configuration") ?? NullLogger.Instance
-        );
-        List<StoreConfigurationSource> later = configuration.Begin(configurations);
-        StoreConfigurationSource[] first = [.. later.Where(source => source.HoldsStart)];
+        if (
+            await TryOpenAsync(options, options.DirectoryLockTimeout > TimeSpan.Zero, cancellationToken)
+                .ConfigureAwait(false)
+        )
+        {
+            await ConfigureAsync(options, cancellationToken).ConfigureAwait(false);
+            return;
+        }
 
-        // The host's start-up timeout bounds it.
-        await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);
-        configuring = configuration.EndAsync([.. later.Except(first)], stop.Token);
+        start.Awaited = $"Another process holds the data directory {options.DataDirectory}.";
+        Log(options)
+            .LogWarning(
+                StoreEvents.DirectoryAwaited,
+                "Another process holds the data directory {Directory}. This one waits up to {Timeout} for it, and is not ready until then",
+                options.DataDirectory,
+                OptionText.Duration(options.DirectoryLockTimeout)
+            );
+        if (configurations.Any(source => source.HoldsStart))
+        {
+            await OpenWhenFreeAsync(options, cancellationToken).ConfigureAwait(false);
+        }
+        else
+        {
+            opening = OpenOrStopHostAsync(options, stop.Token);
+        }
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -40,12 +64,86 @@ internal sealed class LoomHostedService(
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
+    /// <exception cref="LoomException">The store could not be opened after the host had started. So the process ends
+    /// with an error, as it does when its start fails.</exception>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
         await stop.CancelAsync().ConfigureAwait(false);
+        await opening.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await configuring.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await start.DisposeAsync().ConfigureAwait(false);
+        if (opening.IsFaulted)
+        {
+            await opening.ConfigureAwait(false);
+        }
     }
 
-    public void Dispose() => stop.Dispose();
+    // A host may be disposed of without a stop. The source has no timer, so it holds nothing once it is cancelled.
+    public void Dispose() => stop.Cancel();
+
+    private static ILogger Log(LoomOptions options, string category = "Loom.Store") =>
+        options.LoggerFactory?.CreateLogger(category) ?? NullLogger.Instance;
+
+    /// <returns>False: another process holds the directory, and the caller may wait for it.</returns>
+    private async Task<bool> TryOpenAsync(LoomOptions options, bool mayWait, CancellationToken cancellationToken)
+    {
+        try
+        {
+            start.Store.Open(await LoomStoreFactory.OpenAsync(options, cancellationToken).ConfigureAwait(false));
+            return true;
+        }
+        catch (LoomException exception)
+            when (mayWait && exception.InnerException is RaftException { IsDirectoryInUse: true })
+        {
+            return false;
+        }
+    }
+
+    private async Task OpenWhenFreeAsync(LoomOptions options, CancellationToken cancellationToken)
+    {
+        long began = Stopwatch.GetTimestamp();
+        bool mayWait;
+        do
+        {
+            await Task.Delay(LockInterval, cancellationToken).ConfigureAwait(false);
+            mayWait = Stopwatch.GetElapsedTime(began) < options.DirectoryLockTimeout;
+        } while (!await TryOpenAsync(options, mayWait, cancellationToken).ConfigureAwait(false));
+        await ConfigureAsync(options, cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task OpenOrStopHostAsync(LoomOptions options, CancellationToken stopped)
+    {
+        try
+        {
+            await OpenWhenFreeAsync(options, stopped).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (!stopped.IsCancellationRequested)
+        {
+            Log(options)
+                .LogCritical(
+                    StoreEvents.OpenFailed,
+                    "The store cannot be opened, so the host stops: {Reason}",
+                    exception.Message
+                );
+            lifetime?.StopApplication();
+            throw;
+        }
+    }
+
+    private async Task ConfigureAsync(LoomOptions options, CancellationToken cancellationToken)
+    {
+        ConfigurationStart configuration = new(start, Log(options, "Loom.Store.Configuration"));
+        List<StoreConfigurationSource> later = configuration.Begin(configurations);
+        if (later.Count == 0)
+        {
+            start.Awaited = null;
+        }
+
+        StoreConfigurationSource[] first = [.. later.Where(source => source.HoldsStart)];
+
+        // The host's start-up timeout bounds it.
+        await configuration.EndAsync(first, cancellationToken).ConfigureAwait(false);
+        configuring = configuration.EndAsync([.. later.Except(first)], stop.Token);
+        start.SetOpened();
+    }
 }

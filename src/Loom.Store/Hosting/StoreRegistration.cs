@@ -79,7 +79,8 @@ internal static class StoreRegistration
                 name is null
                     ? provider.GetRequiredService<IOptions<LoomOptions>>().Value
                     : provider.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(name),
-            provider.GetKeyedServices<StoreConfigurationSource>(key)
+            provider.GetKeyedServices<StoreConfigurationSource>(key),
+            provider.GetService<IHostApplicationLifetime>()
         ));
     }
 

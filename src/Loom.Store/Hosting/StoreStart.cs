@@ -6,7 +6,15 @@ namespace Loom.Store.Hosting;
 /// </summary>
 internal sealed class StoreStart : IAsyncDisposable
 {
+    private readonly TaskCompletionSource opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? awaited;
+
+    public StoreStart() => Freshness = new ReplicaFreshness(Store);
+
+    public ReplicaFreshness Freshness { get; }
+
+    /// <summary>Completes when the store is open. That is after the host's start if the directory was in use.</summary>
+    public Task Opened => opened.Task;
 
     /// <summary>The store that services get by injection. It says so when it is called too early.</summary>
     public LoomStore Store { get; } = new();
@@ -14,12 +22,14 @@ internal sealed class StoreStart : IAsyncDisposable
     /// <summary>Status, or null while the store is not open.</summary>
     public LoomStatus? Status => Store.IsOpen ? Store.Status : null;
 
-    /// <summary>What the host waits for before it is ready, though the store is open; null: nothing.</summary>
+    /// <summary>What the host waits for before it is ready; null: nothing.</summary>
     public string? Awaited
     {
         get => Volatile.Read(ref awaited);
         set => Volatile.Write(ref awaited, value);
     }
+
+    public void SetOpened() => opened.TrySetResult();
 
     /// <summary>Also for a host whose start fails after the replica was opened.</summary>
     public ValueTask DisposeAsync() => Store.DisposeAsync();

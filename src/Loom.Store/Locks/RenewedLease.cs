@@ -215,21 +215,14 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     /// <summary>
     /// One renewal. False: not confirmed, and worth another try soon. A try that hangs is not waited for: the next one
-    /// may meet another leader, and is sent later, so it confirms for longer.
+    /// may meet another leader, and is sent later, so it confirms for longer. Its late confirmation still counts.
     /// </summary>
     private async ValueTask<bool> TryRenewAsync(CancellationToken stopped)
     {
-        long sent = time.GetTimestamp();
         try
         {
-            LeaseRenewal renewal = await store
-                .Leases.KeepAliveAsync(Id, stopped)
-                .AsTask()
-                .WaitAsync(interval, time, stopped)
-                .ConfigureAwait(false);
-            if (renewal.Lives)
+            if (await KeepAliveAsync(stopped).WaitAsync(interval, time, stopped).ConfigureAwait(false))
             {
-                Confirm(sent, renewal.TimeToLive);
                 return true;
             }
 
@@ -261,11 +254,24 @@ internal sealed class RenewedLease : IAsyncDisposable
         throw new OperationCanceledException("lost");
     }
 
+    /// <returns>False: the lease has ended.</returns>
+    private async Task<bool> KeepAliveAsync(CancellationToken stopped)
+    {
+        long sent = time.GetTimestamp();
+        LeaseRenewal renewal = await store.Leases.KeepAliveAsync(Id, stopped).ConfigureAwait(false);
+        if (renewal.Lives)
+        {
+            Confirm(sent, renewal.TimeToLive);
+        }
+
+        return renewal.Lives;
+    }
+
     private void Confirm(long sent, TimeSpan timeToLive)
     {
         lock (gate)
         {
-            if (Lost.IsCancellationRequested)
+            if (Lost.IsCancellationRequested || (trustedFor > TimeSpan.Zero && sent < trustedFrom))
             {
                 return;
             }

@@ -224,7 +224,7 @@ internal static class Faults
     public static LoomException NotOpen() =>
         new(
             LoomErrorCode.Stopped,
-            "LOOM1010: the store is not open yet: the host opens it when it starts. Nothing was applied. Call it from a request or a BackgroundService, not from a constructor or before app.Run()."
+            "LOOM1010: the store is not open yet: the host opens it when it starts, or when another process has released its data directory. Nothing was applied. Call it from a request or a BackgroundService, not from a constructor or before app.Run()."
         );
 
     private static string Fix(LoomErrorCode code, bool isWrite) =>

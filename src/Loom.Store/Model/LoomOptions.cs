@@ -11,6 +11,8 @@ namespace Loom.Store;
 /// </summary>
 public sealed class LoomOptions
 {
+    private TimeSpan? autoCompactionPeriod;
+
     /// <summary>This member's name, unique in the cluster. Default "default".</summary>
     public string Name { get; set; } = RaftOptionTable.Name.Default;
 
@@ -164,16 +166,31 @@ public sealed class LoomOptions
     public long AuditRetentionBytes { get; set; }
 
     /// <summary>
-    /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never. Default
-    /// 0; 0, or at least 1 s.
+    /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never, and then
+    /// memory grows with every write. While it is not set and <see cref="AutoCompactionRevisions"/> is, it reads as 0.
+    /// Default 1 h; 0, or at least 1 s.
     /// </summary>
-    public TimeSpan AutoCompactionPeriod { get; set; }
+    public TimeSpan AutoCompactionPeriod
+    {
+        get =>
+            autoCompactionPeriod
+            ?? (AutoCompactionRevisions > 0 ? TimeSpan.Zero : StoreOptionTable.AutoCompactionPeriod.Default);
+        set => autoCompactionPeriod = value;
+    }
 
     /// <summary>
     /// Compacts all but the newest so many revisions by itself, every five minutes, as etcd's <c>--auto-compaction-mode
     /// revision</c>. 0: never. Not together with a period. Default 0; at least 0.
     /// </summary>
     public long AutoCompactionRevisions { get; set; }
+
+    /// <summary>
+    /// How long a host (<c>AddLoom</c>) waits for another process to release the data directory, as in an overlapped
+    /// restart. The host starts meanwhile and is not ready, and calls of the store fail with
+    /// <see cref="LoomErrorCode.Stopped"/>. After this time the host stops with <see cref="LoomErrorCode.CannotOpen"/>.
+    /// 0: its start fails at once, as <c>LoomStore.OpenAsync</c> always does. Default 2 min; 0, or at least 100 ms.
+    /// </summary>
+    public TimeSpan DirectoryLockTimeout { get; set; } = StoreOptionTable.DirectoryLockTimeout.Default;
 
     /// <summary>
     /// A watch that asked for progress is told after this time without an event (and up to a tenth more), as with
@@ -299,6 +316,7 @@ public sealed class LoomOptions
                 : (string[])[],
             .. StoreOptionTable.BackupKeep.Faults(BackupKeep),
             .. StoreOptionTable.BackupKeepDays.Faults(BackupKeepDays),
+            .. StoreOptionTable.DirectoryLockTimeout.Faults(DirectoryLockTimeout),
             .. StoreOptionTable.WatchProgressInterval.Faults(WatchProgressInterval),
             .. StoreOptionTable.AuthTokenTimeToLive.Faults(AuthTokenTimeToLive),
             .. StoreOptionTable.PasswordCost.Faults(PasswordCost),

@@ -44,6 +44,9 @@ public sealed record LoomStatus
     /// <summary>Watches that are open on this member.</summary>
     public int Watches { get; init; }
 
+    /// <summary>Versions of keys that are not compacted, deletions too. All beyond <see cref="Keys"/> are history.</summary>
+    public long Versions { get; init; }
+
     /// <summary>Bytes held by records.</summary>
     public long SizeBytes { get; init; }
 

@@ -190,7 +190,9 @@ internal sealed partial class StoreReplica
         byte[] payload = CommandWriter.Encode(
             await features.FitAsync(command, cancellationToken).ConfigureAwait(false)
         );
-        if (payload.Length > Options.MaxRequestBytes)
+
+        // The limit is for callers. A small one must not keep leases from ending.
+        if (payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)
         {
             throw Faults.TooLarge(payload.Length, Options.MaxRequestBytes);
         }

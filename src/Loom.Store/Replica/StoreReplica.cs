@@ -71,6 +71,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         metrics?.Observe(() => Status);
     }
 
+    /// <summary>Reads the token of the cluster from the member; null: the options have it.</summary>
+    public Func<string>? ClusterToken { get; init; }
+
     /// <summary>Told of writes, and closed with the replica; null: there are no reports.</summary>
     public WriteObserver? Observer { get; init; }
 
@@ -127,6 +130,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 QuotaBytes = duties.QuotaBytes,
                 DiskFreeBytes = duties.FreeBytes,
                 Keys = state.Index.LiveKeys,
+                Versions = state.Versions,
                 Watches = Machine.Watches.Count,
                 SizeBytes = sizes.TotalBytes,
                 SizeInUseBytes = sizes.InUseBytes,

@@ -74,6 +74,9 @@ internal sealed class StateGeneration(IKeyIndex index, IRecordStore records, Mac
             Volatile.Read(ref bytesHeld) + (Volatile.Read(ref recordsHeld) * records.RecordOverheadBytes)
         );
 
+    /// <summary>Records that compaction has not dropped: the newest of each key, older ones, and deletions.</summary>
+    public long Versions => Volatile.Read(ref recordsHeld);
+
     /// <summary>Known to be wrong (S5): neither read nor handed out.</summary>
     public bool IsCondemned => condemned;
 

@@ -82,6 +82,9 @@ internal sealed record StatusFacts
 
     public long Keys { get; set; }
 
+    /// <summary>Of keys, with their history. 0 also from a member of an older version.</summary>
+    public long Versions { get; set; }
+
     public int Watches { get; set; }
 
     public long LogBytes { get; set; }

@@ -85,7 +85,7 @@ internal static class StoreOptionTable
     public static RangeOption<TimeSpan> AutoCompactionPeriod { get; } =
         new(
             nameof(AutoCompactionPeriod),
-            TimeSpan.Zero,
+            TimeSpan.FromHours(1),
             OptionText.Duration,
             "history that automatic compaction keeps; 0: all"
         )
@@ -135,6 +135,18 @@ internal static class StoreOptionTable
         {
             Least = 0,
             Most = 10_000,
+        };
+
+    public static RangeOption<TimeSpan> DirectoryLockTimeout { get; } =
+        new(
+            nameof(DirectoryLockTimeout),
+            TimeSpan.FromMinutes(2),
+            OptionText.Duration,
+            "how long a host waits for another process to release the data directory; 0: its start fails at once"
+        )
+        {
+            Least = TimeSpan.FromMilliseconds(100),
+            MayBeZero = true,
         };
 
     public static RangeOption<TimeSpan> WatchProgressInterval { get; } =

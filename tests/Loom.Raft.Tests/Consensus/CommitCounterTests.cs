@@ -31,6 +31,21 @@ internal sealed class CommitCounterTests
     }
 
     [Test]
+    public void A_leader_that_lacks_a_committed_entry_ends_this_member_with_the_advice_to_keep_its_directory()
+    {
+        Append(term: 1, Second, NoOp(1, 1));
+        Report(from: 1, term: 1, match: 1);
+        Flush();
+        Assert.That(
+            () => Append(term: 2, counters: 0, NoOp(1, 2)),
+            Throws
+                .InstanceOf<RaftException>()
+                .With.Message.Contains("lacks writes")
+                .And.Message.Contains("Keep this data directory")
+        );
+    }
+
+    [Test]
     public void Reports_may_come_before_their_entries()
     {
         Report(from: 1, term: 1, match: 2);

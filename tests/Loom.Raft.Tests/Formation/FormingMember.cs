@@ -16,6 +16,7 @@ internal sealed class FormingMember
     private readonly IReadOnlyList<InitialMember> list;
     private readonly string token;
     private ulong process;
+    private ulong? joinedList;
 
     public FormingMember(
         string name,
@@ -74,6 +75,9 @@ internal sealed class FormingMember
     /// <summary>Its directory is damaged: it only asks.</summary>
     public bool Seeking { get; set; }
 
+    /// <summary>Its next process decides nothing before the test ends its listening.</summary>
+    public bool Listens { get; set; }
+
     /// <summary>On disk: what it remembers of the others.</summary>
     public PeerMemory Memory { get; private set; } = new();
 
@@ -98,7 +102,7 @@ internal sealed class FormingMember
             Name,
             token,
             ClusterId,
-            Formed is null ? 0 : InitialConfiguration.ListHash(list),
+            Formed is null ? 0 : joinedList ?? InitialConfiguration.ListHash(list),
             Origin
         );
         Member self = (Configurations.Count > 0 ? Configurations[^1].Configuration : initial).Find(Id)
@@ -119,6 +123,7 @@ internal sealed class FormingMember
             new Standing(self, [$"http://{Name}:2379"])
             {
                 Seeking = Seeking,
+                Listens = Listens,
                 Listed = Listed,
                 Proposal = Formed is null ? Proposal : null,
                 Configurations = Configurations,
@@ -161,6 +166,7 @@ internal sealed class FormingMember
             0,
             []
         );
+        joinedList = decision.ListHash;
         Configurations = [new ConfigurationAt(0, decision.Base)];
         Boot();
     }
@@ -179,6 +185,7 @@ internal sealed class FormingMember
         Incarnation = incarnation;
         Proposal = Formed = null;
         Origin = 0;
+        joinedList = null;
         (Id, ClusterId, Starts, Processes, LastIndex, Configurations, Memory) = (
             InitialConfiguration.IdOf(token, Name),
             0,

@@ -49,6 +49,12 @@ public sealed class MemberPlacesTests
         _ = east.Dial(west);
         _ = west.Dial(east);
         Commit(west.Formation.Improved()!);
+
+        // A lane for questions does not say where it was dialled.
+        _ = west.Formation.Answered(
+            east.Id,
+            east.Formation.Judge(west.Formation.Hello(east.Id, Raft.Transport.LaneKind.Questions), out _)
+        );
         Configuration current = west.Configurations[^1].Configuration;
         Commit(
             current with
@@ -59,8 +65,11 @@ public sealed class MemberPlacesTests
                 ],
             }
         );
-        Assert.That((Places(west, east), west.Formation.Improved()), Is.EqualTo(("http://h8:1", (Configuration?)null)));
+        (string, Configuration?) unproven = ("http://h8:1, else http://h9:1", null);
+        Assert.That((Places(west, east), west.Formation.Improved()), Is.EqualTo(unproven));
         _ = east.Dial(west);
+        Assert.That((Places(west, east), west.Formation.Improved()), Is.EqualTo(unproven));
+        _ = west.Dial(east);
         Assert.That((Places(west, east), west.Formation.Improved()), Is.EqualTo(("http://h8:1", (Configuration?)null)));
     }
 
@@ -114,6 +123,8 @@ public sealed class MemberPlacesTests
         Assert.That(Places(south, east), Is.EqualTo("http://h1:1, else http://h9:1"));
         Assert.That(Improved(east, south), Is.EqualTo("http://h1:1"), "the log of the others has it already");
         south.Adopt(1, improved);
+        Assert.That(Places(south, east), Is.EqualTo("http://h9:1, else http://h1:1"));
+        _ = south.Dial(east);
         Assert.That(Places(south, east), Is.EqualTo("http://h9:1"));
     }
 

@@ -100,6 +100,7 @@ public sealed class FormationTests
                 settings = settings with
                 {
                     Lanes = settings.Lanes with { BackOffFirst = 30_000_000_000, BackOffMost = 60_000_000_000 },
+                    ListenTime = TimeSpan.FromMilliseconds(200),
                 };
                 nodes.Add(await RaftNode.OpenAsync(settings, new ListMachine()));
             }

@@ -76,6 +76,39 @@ public sealed class MovedMembersTests
         Assert.That(UrlOf(cluster["east"], "south"), Is.EqualTo(before));
     }
 
+    /// <summary>The second mistake is made while the first one stands, and a third call takes one back.</summary>
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task Wrong_addresses_from_an_operator_cut_no_member_off()
+    {
+        await using RealCluster cluster = RealCluster.OfThree();
+        await cluster.StartAllAsync();
+        await WaitForAsync(cluster);
+        string leader = await cluster.LeaderAsync();
+        await cluster[leader].WaitAsync(status => status.MissingVoters.Count == 0, RealCluster.Soon());
+        Member[] followers = [.. cluster[leader].Configuration.Members.Where(m => m.Name != leader)];
+        (Member Member, string Url)[] updates =
+        [
+            .. followers.Select(m => (m, Url(FreePorts.Take()))),
+            (followers[0], Url(FreePorts.Take())),
+            (followers[1], followers[1].PeerUrls[0]),
+        ];
+        foreach ((Member member, string url) in updates)
+        {
+            await cluster[leader]
+                .ChangeMembersAsync(
+                    new([MemberStep.Update(member.Id, [url])]) { AcceptRisk = "a test" },
+                    RealCluster.Soon()
+                );
+            await WaitForAsync(cluster, (member.Name, url));
+            foreach (RaftNode node in cluster.Nodes)
+            {
+                _ = await node.ProposeAsync("x"u8.ToArray(), RealCluster.Soon());
+            }
+        }
+        await cluster.AssertEqualAsync();
+    }
+
     private static string Url(int port) => $"http://127.0.0.1:{port}";
 
     private static InitialMember Entry(RealCluster cluster, string name, string url) =>

@@ -41,6 +41,9 @@ internal sealed class RealCluster : IAsyncDisposable
     /// <summary>For every member that is started from now on.</summary>
     public Action<RaftNodeOptions> Change { get; set; } = static _ => { };
 
+    /// <summary>How long an empty directory listens for a cluster; null: as long as in production.</summary>
+    public TimeSpan? ListenTime { get; set; } = TimeSpan.Zero;
+
     public IEnumerable<RaftNode> Nodes => running.Values.Select(r => r.Node);
 
     public RaftNode this[string name] => running[name].Node;
@@ -88,6 +91,7 @@ internal sealed class RealCluster : IAsyncDisposable
             settings with
             {
                 SeekLimit = seekLimit ?? settings.SeekLimit,
+                ListenTime = ListenTime,
                 Silence = TimeSpan.FromSeconds(1),
                 LeaderHealth = TimeSpan.FromSeconds(1),
 

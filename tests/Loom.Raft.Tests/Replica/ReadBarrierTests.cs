@@ -53,17 +53,19 @@ public sealed class ReadBarrierTests
     }
 
     [Test]
-    public void A_refused_round_is_asked_again_and_its_late_answer_is_void()
+    public void A_refused_round_is_asked_again_and_its_late_answer_serves_only_those_that_were_in_it()
     {
         ReadRequest request = Ask();
         Assert.That(barrier.NextRound(0), Is.EqualTo(1));
         barrier.OnAnswer(0, new ReadAnswer(1, -1), 0);
         Assert.That(barrier.NextRound(0), Is.Zero, "after a pause");
-        Assert.That(barrier.NextRound(barrier.SweepAt), Is.EqualTo(2));
-        barrier.OnAnswer(barrier.SweepAt, new ReadAnswer(1, 5), 5);
-        Assert.That(done, Is.Empty);
-        barrier.OnAnswer(barrier.SweepAt, new ReadAnswer(2, 7), 7);
-        Assert.That(done.Single(), Is.EqualTo(new ReadCompletion(request, 0, 7)));
+        long again = barrier.SweepAt;
+        ReadRequest later = Ask();
+        Assert.That(barrier.NextRound(again), Is.EqualTo(2));
+        barrier.OnAnswer(again, new ReadAnswer(1, 5), 5);
+        Assert.That(done.Single(), Is.EqualTo(new ReadCompletion(request, 0, 5)));
+        barrier.OnAnswer(again, new ReadAnswer(2, 7), 7);
+        Assert.That(done.Skip(1).Single(), Is.EqualTo(new ReadCompletion(later, 0, 7)));
     }
 
     [Test]

@@ -82,6 +82,31 @@ internal sealed class MemberCommandTests
         Assert.That((await RunAsync("remove", "west2")).Code, Is.Zero);
     }
 
+    [Test]
+    [Category(Loom.TestSupport.Tier.Slow)]
+    public async Task A_new_member_is_told_the_token_of_its_cluster()
+    {
+        string root = Directory.CreateTempSubdirectory("loom-token-").FullName;
+        try
+        {
+            using ProcessCluster withToken = new(root, ["east1@east"]);
+            withToken.Serve("east1");
+            await withToken.WaitUntilReadyAsync();
+            CommandRun added = await CommandRun.OfAsync([
+                "member",
+                .. FourthVoter,
+                "--standby",
+                "--endpoints",
+                withToken.Endpoint("east1"),
+            ]);
+            Assert.That(added.Error, Does.Contain("' --initial-cluster-token 'restored'"));
+        }
+        finally
+        {
+            Directory.Delete(root, recursive: true);
+        }
+    }
+
     private Task<CommandRun> RunAsync(params string[] arguments) =>
         CommandRun.OfAsync(["member", .. arguments, "--endpoints", cluster.Endpoint(0)]);
 }

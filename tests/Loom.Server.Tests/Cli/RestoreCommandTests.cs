@@ -34,6 +34,30 @@ internal sealed class RestoreCommandTests
     [TearDown]
     public void RemoveRoot() => Directory.Delete(root, recursive: true);
 
+    [TestCase("loom-cluster", true)]
+    [TestCase("second", false)]
+    public async Task The_token_of_the_old_cluster_is_named(string token, bool warns)
+    {
+        CommandRun run = await CommandRun.OfAsync(
+            "restore",
+            file,
+            "--data-dir",
+            Path.Combine(root, "new"),
+            "--name",
+            "other",
+            "--initial-cluster",
+            "other=http://127.0.0.1:1",
+            "--initial-cluster-token",
+            token,
+            "--dry-run"
+        );
+        Assert.That(
+            (run.Code, run.Error.Contains("has the token of the old one", StringComparison.Ordinal)),
+            Is.EqualTo((0, warns)),
+            run.Error
+        );
+    }
+
     [Test]
     public async Task One_node_is_restored_and_serves_on()
     {

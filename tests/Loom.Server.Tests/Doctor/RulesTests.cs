@@ -72,6 +72,18 @@ internal sealed class RulesTests
         ("quota with room", p => p["b"].Status.SizeInUseBytes = 1599 * MiB, ""),
         ("quota near", p => p.Everywhere(m => m.Status.SizeInUseBytes = 1600 * MiB), "Warning quota-near"),
         ("the smallest quota", p => p["c"].Status.QuotaBytes = 100 * MiB, "Critical quota-reached"),
+        ("half is history", p => p.Everywhere(m => (m.Status.Keys, m.Status.Versions) = (1000, 2000)), ""),
+        (
+            "most is history",
+            p => p.Everywhere(m => (m.Status.Keys, m.Status.Versions) = (1000, 2001)),
+            "Warning history-large"
+        ),
+        ("little history", p => p.Everywhere(m => (m.Status.SizeInUseBytes, m.Status.Versions) = (63 * MiB, 2001)), ""),
+        (
+            "history as chosen",
+            p => p.Everywhere(m => (m.Settings["AutoCompactionPeriod"], m.Status.Versions) = ("1 h", 2001)),
+            ""
+        ),
         ("no quota", p => p.Everywhere(m => m.Status.QuotaBytes = 0), ""),
         ("alarm NOSPACE", p => p.Everywhere(m => m.Status.Alarms = ["NOSPACE"]), "Critical quota-reached"),
         ("memory with room", p => p["b"].Process.ResidentBytes = 899 * MiB, ""),

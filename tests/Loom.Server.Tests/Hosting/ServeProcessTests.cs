@@ -168,7 +168,7 @@ internal sealed class ServeProcessTests
 
     [TestCase("--nmae x", 2, "error: unknown setting --nmae\nhint: did you mean --name?\n")]
     [TestCase(
-        "--initial-cluster-state existing --initial-cluster default=http://127.0.0.1:1",
+        "--initial-cluster-state existing",
         1,
         "error: --initial-cluster-state is existing, but loom-data is empty"
     )]

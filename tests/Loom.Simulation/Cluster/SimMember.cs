@@ -460,7 +460,7 @@ internal sealed class SimMember : IMemberView
         }
 
         // Without space there is no new log either; whoever supervises the process starts it again.
-        if (rejoin.Decision is not { } decision || Disk.CapacityBytes < long.MaxValue)
+        if (rejoin.DecisionFor(SimCluster.ClusterId) is not { } decision || Disk.CapacityBytes < long.MaxValue)
         {
             Cluster.Scheduler.After(5 * Cluster.Swarm.Heartbeat, Start);
             return false;

@@ -14,6 +14,20 @@ internal sealed class AutoCompactionTests
         Hour = 60 * Minute;
 
     [Test]
+    public void An_embedded_store_keeps_one_hour_unless_it_is_told_otherwise()
+    {
+        Assert.That(new LoomOptions().Copy().AutoCompactionPeriod, Is.EqualTo(TimeSpan.FromHours(1)));
+        Assert.That(
+            new LoomOptions { AutoCompactionPeriod = TimeSpan.Zero }
+                .Copy()
+                .AutoCompactionPeriod,
+            Is.EqualTo(TimeSpan.Zero)
+        );
+        LoomOptions byCount = new() { AutoCompactionRevisions = 1000 };
+        Assert.That((byCount.AutoCompactionPeriod, byCount.Faults().Count), Is.EqualTo((TimeSpan.Zero, 0)));
+    }
+
+    [Test]
     public void By_age_the_first_comes_after_one_period_and_then_one_every_period()
     {
         List<(long At, long Revision)> done = Run(new AutoCompaction(TimeSpan.FromMinutes(30), 0), 3 * Hour);

@@ -12,6 +12,41 @@ internal sealed class LoomLockTests
     private const long Second = 1_000_000_000;
     private static readonly byte[] Key = "guarded"u8.ToArray();
 
+    /// <summary>
+    /// A renewal takes 11 s of a time to live of 30 s, and the holder waits 10 s for it.
+    /// </summary>
+    [Test]
+    public async Task A_renewal_that_is_confirmed_after_its_timeout_still_counts()
+    {
+        Microsoft.Extensions.Time.Testing.FakeTimeProvider time = new();
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await using Loom.Store.Locks.RenewedLease lease = await Loom.Store.Locks.RenewedLease.GrantAsync(
+            store,
+            TimeSpan.FromSeconds(30),
+            time,
+            default
+        );
+        long granted = lease.TrustedFrom;
+        TaskCompletionSource proposed = new(),
+            answer = new();
+        node.Delay = () =>
+        {
+            proposed.TrySetResult();
+            return answer.Task;
+        };
+        time.Advance(TimeSpan.FromSeconds(10));
+        await proposed.Task.WaitAsync(TimeSpan.FromSeconds(60));
+
+        // Time for the holder to begin its wait, and then to give it up. Less of it only makes the test easier.
+        await Task.Delay(100);
+        time.Advance(TimeSpan.FromSeconds(11));
+        await Task.Delay(100);
+        answer.SetResult();
+        await UntilAsync(() => lease.TrustedFrom > granted);
+        time.Advance(TimeSpan.FromSeconds(7));
+        Assert.That(lease.Lives);
+    }
+
     [Test]
     public async Task Contenders_hold_one_after_the_other_in_the_order_of_their_claims_and_leave_nothing_behind()
     {

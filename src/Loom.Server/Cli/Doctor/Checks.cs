@@ -181,6 +181,13 @@ internal static class Checks
         "Compact regularly with --auto-compaction-retention (LoomOptions.AutoCompactionPeriod), or raise --quota-backend-bytes (LoomOptions.QuotaBytes) on every member."
     );
 
+    public static readonly Check HistoryLarge = Add(
+        "history-large",
+        "History is most of the data",
+        "The data takes 64 MiB or more, more than half of its versions are history, and no member compacts by itself. Each version takes memory and disk on every member.",
+        "Set --auto-compaction-retention (LoomOptions.AutoCompactionPeriod) on every member, such as 1h. To drop history now, run: etcdctl compaction REVISION."
+    );
+
     public static readonly Check MemoryLow = Add(
         "memory-low",
         "A member has little memory",

@@ -1,4 +1,6 @@
+using System.Globalization;
 using Loom.Shared;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Doctor;
 
@@ -7,6 +9,7 @@ internal static class SpaceRules
 {
     private const long ComfortableBytes = 512L << 20;
     private const long ComfortableInodes = 100;
+    private const long NotableBytes = 64L << 20;
     private const double SlowFlushMilliseconds = 50;
 
     /// <summary>The few flushes of a start say little, and all members of a test start at once.</summary>
@@ -37,6 +40,7 @@ internal static class SpaceRules
         cluster
             .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one), Backups(one)])
             .Append(Quota(cluster))
+            .Append(History(cluster))
             .OfType<Finding>();
 
     private static Finding? Space(Examined one)
@@ -105,6 +109,24 @@ internal static class SpaceRules
             : share >= 0.8 ? Checks.QuotaNear.Warning(seen)
             : null;
     }
+
+    /// <summary>One finding for the cluster. Where a member compacts by itself, the operator has chosen how much to keep.</summary>
+    private static Finding? History(ClusterView cluster) =>
+        !cluster.Examined.Any(one => Compacts(one.Facts))
+        && cluster.Examined.Select(one => one.Facts.Status).MaxBy(status => status.Versions)
+            is { SizeInUseBytes: >= NotableBytes } most
+        && most.Versions > 2 * most.Keys
+            ? Checks.HistoryLarge.Warning(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The data takes {Words.Size(most.SizeInUseBytes)}. It has {most.Keys:N0} keys, and {most.Versions - most.Keys:N0} older versions and deletions."
+                )
+            )
+            : null;
+
+    private static bool Compacts(MemberFacts member) =>
+        member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionPeriod), "0") != "0"
+        || member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionRevisions), "0") != "0";
 
     private static double Share(StatusFacts status) => (double)status.SizeInUseBytes / status.QuotaBytes;
 }

@@ -1,0 +1,167 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Mvcc;
+using Loom.Store.Replica;
+using Loom.Testing.Records;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Hosting;
+
+/// <summary>When a host is ready: not before it has the directory, and not before it has the data.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class HostStartTests
+{
+    private readonly string root = Directory.CreateTempSubdirectory("loom-host-start-").FullName;
+    private readonly WarningLines log = new();
+
+    [TearDown]
+    public void DeleteRoot()
+    {
+        log.Dispose();
+        Directory.Delete(root, recursive: true);
+    }
+
+    [Test]
+    public async Task A_second_host_on_a_directory_starts_and_is_ready_when_the_first_has_stopped()
+    {
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
+        await old.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
+        using IHost host = Build(_ => { }, loom => loom.AddJobSchedule("queue", "daily", "0 0 * * *"));
+        await host.StartAsync();
+        HealthReport health = await CheckAsync(host);
+        Assert.That(health.Entries["loom-live"].Status, Is.EqualTo(HealthStatus.Healthy));
+        Assert.That(health.Entries["loom-ready"].Status, Is.EqualTo(HealthStatus.Unhealthy));
+        Assert.That(health.Entries["loom-ready"].Description, Does.Contain("Another process holds the data directory"));
+
+        await old.DisposeAsync();
+        await UntilAsync(host, HealthStatus.Healthy);
+        Assert.That(host.Services.GetRequiredService<ILoomStore>().Get("k"u8.ToArray()), Is.Not.Null);
+        await host.StopAsync();
+        Assert.That(log.Text, Does.Not.Contain("LOOM1010"), "Loom's own services wait for the store");
+    }
+
+    [Test]
+    public async Task A_host_that_does_not_get_its_directory_in_time_ends_with_an_error(
+        [Values(0, 200)] int milliseconds
+    )
+    {
+        await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
+        IHost host = Build(options => options.DirectoryLockTimeout = TimeSpan.FromMilliseconds(milliseconds));
+        Assert.That(
+            () => host.RunAsync().WaitAsync(TimeSpan.FromSeconds(60)),
+            Throws.InstanceOf<LoomException>().With.Message.Contains("already in use by another process")
+        );
+    }
+
+    /// <summary>A replica that catches up knows its leader, and has applied all that it knows to be committed.</summary>
+    [Test]
+    public async Task A_replica_is_ready_only_while_its_read_barriers_pass()
+    {
+        LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
+        ImmediateNode node = new(machine);
+        bool isBehind = true;
+        node.Fault = _ =>
+            Volatile.Read(ref isBehind) ? new RaftException(RaftErrorCode.DeadlineExceeded, "behind") : null;
+        using IHost host = Build(options => options.TestReplica = new StoreReplica(node, machine, new LoomOptions()));
+        await host.StartAsync();
+        HealthReport health = await CheckAsync(host);
+        Assert.That(health.Entries["loom-quorum"].Status, Is.EqualTo(HealthStatus.Healthy));
+        Assert.That(health.Entries["loom-ready"].Status, Is.EqualTo(HealthStatus.Unhealthy));
+
+        Volatile.Write(ref isBehind, false);
+        await UntilAsync(host, HealthStatus.Healthy);
+        Volatile.Write(ref isBehind, true);
+        await UntilAsync(host, HealthStatus.Unhealthy);
+        await host.StopAsync();
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task An_embedded_first_member_that_was_emptied_serves_the_data_of_its_cluster()
+    {
+        InitialMember[] all =
+        [
+            .. FreePorts
+                .Take(3)
+                .Select(
+                    (port, i) => new InitialMember($"m{i}", $"m{i}", MemberRole.Voter, [$"http://127.0.0.1:{port}"])
+                ),
+        ];
+        LoomOptions Of(int i) =>
+            new()
+            {
+                Name = all[i].Name,
+                DataDirectory = Path.Combine(root, all[i].Name),
+                InitialCluster = i == 0 ? [all[0]] : all,
+                JoinOnly = i > 0,
+                RequestTimeout = TimeSpan.FromSeconds(60),
+                LoggerFactory = i == 0 ? log : null,
+            };
+        await using LoomStore first = await LoomStore.OpenAsync(Of(0));
+        await first.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
+        await first.Cluster.ChangeAsync(
+            new([
+                .. all[1..]
+                    .Select(m =>
+                        MemberStep.Add(LoomCluster.NewId(), m.Name, m.Datacenter, MemberRole.Joining, m.PeerUrls)
+                    ),
+            ])
+        );
+        await using LoomStore second = await LoomStore.OpenAsync(Of(1));
+        await using LoomStore third = await LoomStore.OpenAsync(Of(2));
+        await UntilAsync(() =>
+            new[] { second, third }.All(store =>
+                store.Status is { Raft.ClusterId: not 0, Configuration.IsJoint: false, Keys: 1 } status
+                && status.Configuration.Voters.Count() == 3
+                && status.Raft.AppliedIndex == first.Status.Raft.LastIndex
+            )
+        );
+        await first.DisposeAsync();
+        await (await LoomStore.OpenAsync(Of(0))).DisposeAsync();
+        Assert.That(log.Text, Does.Contain("this member would form a second cluster"));
+
+        Directory.Delete(Of(0).DataDirectory, recursive: true);
+        await using LoomStore emptied = await LoomStore.OpenAsync(Of(0));
+        await UntilAsync(() => emptied.Status.Raft.AppliedIndex > 0);
+        Assert.That(emptied.Status.Raft.ClusterId, Is.EqualTo(second.Status.Raft.ClusterId));
+        await UntilAsync(() => emptied.Status.Keys == 1);
+    }
+
+    private IHost Build(Action<LoomOptions> configure, Action<LoomBuilder>? more = null)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log);
+        LoomBuilder loom = builder.Services.AddLoom(options =>
+        {
+            options.DataDirectory = root;
+            configure(options);
+        });
+        more?.Invoke(loom);
+        return builder.Build();
+    }
+
+    private static Task<HealthReport> CheckAsync(IHost host) =>
+        host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+
+    private static async Task UntilAsync(IHost host, HealthStatus ready)
+    {
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
+        while ((await CheckAsync(host)).Entries["loom-ready"].Status != ready)
+        {
+            await Task.Delay(10, limit.Token);
+        }
+    }
+
+    private static async Task UntilAsync(Func<bool> condition)
+    {
+        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
+        while (!condition())
+        {
+            await Task.Delay(10, limit.Token);
+        }
+    }
+}
