@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using Loom.Raft;
 using Loom.Store.Access;
+using Loom.Store.Commands;
 using Loom.Store.Model;
 
 namespace Loom.Store;
@@ -124,11 +125,11 @@ public sealed partial class LoomCluster
             await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        string caller =
-            access.Trusts ? "The application"
-            : access.NameIn(access.Auth.State) is { } user ? $"The user {user}"
-            : "A caller without a name";
-        access.Replica.Events?.ChangeAsked(caller, change);
+        string steps = string.Join(", ", change.Steps.Select(step => $"{step.Kind} {step.Id}".ToLowerInvariant()));
+        access.Replica.Events?.ChangeAsked(CallerAudit.Describe(access), steps);
+        await CallerAudit
+            .NoteAsync(access, AuditNoteCommand.MembersRequest, steps, cancellationToken)
+            .ConfigureAwait(false);
         return await access.Replica.ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
     }
 

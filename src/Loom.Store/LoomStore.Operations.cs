@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Access;
 using Loom.Store.Commands;
 using Loom.Store.Duties;
 using Loom.Store.Replica;
@@ -72,7 +73,12 @@ public sealed partial class LoomStore
     {
         await CatchUpAsync(cancellationToken).ConfigureAwait(false);
         await Access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
-        return new LoomBackupStream(await Replica.CaptureAsync(cancellationToken).ConfigureAwait(false));
+        LoomBackupStream backup = new(await Replica.CaptureAsync(cancellationToken).ConfigureAwait(false));
+        Replica.Events?.BackupOpened(CallerAudit.Describe(Access), backup.Revision);
+        await CallerAudit
+            .NoteAsync(Access, AuditNoteCommand.Backup, $"revision {backup.Revision.Number}", cancellationToken)
+            .ConfigureAwait(false);
+        return backup;
     }
 
     /// <summary>

@@ -236,7 +236,7 @@ internal sealed class LoomAuthChangesTests
         int calls = 0;
         node.Fault = _ => calls++ == 0 ? new RaftException(RaftErrorCode.NoQuorum, "nobody is heard") : null;
         await (await root.OpenBackupAsync()).DisposeAsync();
-        Assert.That(calls, Is.EqualTo(2), "a barrier, and the state as it is");
+        Assert.That(calls, Is.EqualTo(3), "a barrier, the state as it is, and the note for the audit feed");
     }
 
     private async Task<ILoomStore> LoginAsync(string user) =>

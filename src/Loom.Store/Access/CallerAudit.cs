@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
 using Loom.Store.Audit;
+using Loom.Store.Commands;
 
 namespace Loom.Store.Access;
 
-/// <summary>Gives a caller the audit feed for as long as the caller is root.</summary>
+/// <summary>Gives a caller the audit feed for as long as the caller is root, and notes its acts there.</summary>
 internal static class CallerAudit
 {
     // A reader that follows looks by itself, so the applier never has to wake one.
@@ -49,6 +50,33 @@ internal static class CallerAudit
             }
         } while (query.Follow || (!reader.IsAtEnd && end.IsAfter(reader.Position)));
     }
+
+    /// <summary>The caller, as the subject of a sentence.</summary>
+    public static string Describe(CallerAccess access) =>
+        access.Trusts ? "The application"
+        : access.NameIn(access.Auth.State) is { } user ? $"The user {user}"
+        : "A caller without a name";
+
+    /// <summary>Puts an act of the caller into the feed of every member. Also a member without a feed must: others may keep one.</summary>
+    public static Task NoteAsync(
+        CallerAccess access,
+        string operation,
+        string text,
+        CancellationToken cancellationToken
+    )
+    {
+        string? user = access.NameIn(access.Auth.State);
+        AuditActor actor =
+            access.Trusts ? AuditActor.Host
+            : user is null ? AuditActor.Anonymous
+            : AuditActor.User;
+        return access.Replica.Notes.AddAsync(
+            new AuditNoteCommand(operation, actor, user ?? "", Cut(access.Replica.Options.Name), Cut(text)),
+            cancellationToken
+        );
+    }
+
+    private static string Cut(string text) => text[..Math.Min(text.Length, AuditNoteCommand.MaxChars)];
 
     private static async ValueTask RequireAsync(CallerAccess access, CancellationToken cancellationToken)
     {

@@ -36,6 +36,7 @@ internal static class RecordSpace
             or CommandKind.Role
             or CommandKind.RolePermission
             or CommandKind.Authenticate
+            or CommandKind.AuditNote
             or CommandKind.TokenUse => 0,
 
             // Damaged, or of a newer version: it writes no record, because it is refused when it is decoded.

@@ -20,6 +20,16 @@ internal readonly record struct AuditChange(
     /// <summary>Null: the command changed nothing, or it only keeps leases or tokens alive.</summary>
     public static AuditChange? Of(Command command, WriteBatch batch)
     {
+        if (command is AuditNoteCommand note)
+        {
+            return new AuditChange(
+                note.Operation,
+                note.Actor,
+                note.User,
+                [("member", note.Member), ("asked", note.Text)]
+            );
+        }
+
         bool changes =
             !batch.Span.IsEmpty
             || !batch.Leases.IsEmpty
@@ -40,6 +50,16 @@ internal readonly record struct AuditChange(
             : AuditActor.Host;
         return new AuditChange(operation, actor, user, details);
     }
+
+    /// <summary>
+    /// Whether a record is about users, roles, members or a backup. Only root or a member can cause one, and retention
+    /// keeps it longer than others. Any user can cause logins.
+    /// </summary>
+    public static bool IsAdministrative(string operation) =>
+        operation is "members" or AuditNoteCommand.MembersRequest or AuditNoteCommand.Backup
+        || operation.StartsWith("user-", StringComparison.Ordinal)
+        || operation.StartsWith("role-", StringComparison.Ordinal)
+        || operation.StartsWith("auth-", StringComparison.Ordinal);
 
     /// <summary>All members, and not the difference: a member that has restarted does not know those before.</summary>
     public static AuditChange Of(Configuration members)

@@ -5,7 +5,11 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Audit;
 
 /// <summary>One file of the feed: the place of its first frame, and the bytes that a reader may read.</summary>
-internal readonly record struct AuditSegment(AuditPosition First, string Path, long Length);
+internal readonly record struct AuditSegment(AuditPosition First, string Path, long Length)
+{
+    /// <summary>This process has written all of it, and no administrative record. So retention need not read it.</summary>
+    public bool IsOrdinary { get; init; }
+}
 
 /// <summary>What a reader needs to know at one moment.</summary>
 /// <param name="Segment">The file to read.</param>
@@ -17,18 +21,29 @@ internal readonly record struct SegmentView(
     bool IsOldest,
     AuditPosition? Next,
     AuditPosition Last
-);
+)
+{
+    /// <summary>It holds only the administrative records of older files. Retention has taken what lay between them.</summary>
+    public bool IsThinned { get; init; }
+}
 
 /// <summary>
 /// The files of the feed in <c>audit/</c>, each named by the cursor of its first frame. One thread appends. Any thread
 /// may flush, or ask where to read. Files of another cluster are left alone.
 /// </summary>
-internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : IDisposable
+/// <remarks>
+/// Before retention deletes a file, its administrative records move to <c>audit/kept/</c>. That is a feed of the same
+/// form with an eighth of the bytes, which no writer of keys can fill.
+/// </remarks>
+internal sealed class AuditFiles(string dataDirectory, long retentionBytes, string name = AuditFiles.Name) : IDisposable
 {
+    private const string Name = "audit";
     private const string Extension = ".audit";
     private const FileShare Sharing = FileShare.ReadWrite | FileShare.Delete;
 
-    private readonly string folder = Path.GetFullPath(Path.Combine(dataDirectory, "audit"));
+    private readonly string folder = Path.GetFullPath(Path.Combine(dataDirectory, name));
+    private readonly AuditFiles? kept =
+        name == Name ? new(Path.Combine(dataDirectory, Name), retentionBytes / 8, "kept") : null;
 
     // Retention takes one file at a time, so an eighth at most. The applier flushes a full file, so none is large.
     private readonly long segmentBytes = Math.Min(retentionBytes / 8, 8 << 20);
@@ -58,6 +73,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
     /// <summary>Finds the files and their end. Only the newest can be torn: each other one was flushed when it was full.</summary>
     public void Open(ulong cluster)
     {
+        kept?.Open(cluster);
         List<AuditSegment> found =
         [
             .. from file in Directory.Exists(folder) ? new DirectoryInfo(folder).GetFiles("*" + Extension) : []
@@ -90,7 +106,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
         }
 
         // A process that was killed has left bytes that the next flush must cover.
-        Dispose();
+        newest?.Dispose();
         newest = found.Count == 0 ? null : File.OpenHandle(found[^1].Path, FileMode.Open, FileAccess.Write, Sharing);
     }
 
@@ -108,7 +124,11 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
 
         lock (gate)
         {
-            segments[^1] = segments[^1] with { Length = segments[^1].Length + frames.Length };
+            segments[^1] = segments[^1] with
+            {
+                Length = segments[^1].Length + frames.Length,
+                IsOrdinary = segments[^1].IsOrdinary && !frames.HasAdministrative,
+            };
             (last, totalBytes) = (end, totalBytes + frames.Length);
         }
     }
@@ -116,16 +136,24 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
     /// <summary>Deletes the oldest files that exceed the retention.</summary>
     public void Trim()
     {
-        while (totalBytes > retentionBytes && segments.Count > 1)
+        while (totalBytes + (kept?.totalBytes ?? 0) > retentionBytes && segments.Count > 1)
         {
             AuditSegment oldest = segments[0];
-            lock (gate)
+            try
             {
-                segments.RemoveAt(0);
-                totalBytes -= oldest.Length;
+                kept?.TakeAdministrative(oldest);
             }
+            finally
+            {
+                // Also if its records could not be kept: the bound holds, and a reader finds a gap.
+                lock (gate)
+                {
+                    segments.RemoveAt(0);
+                    totalBytes -= oldest.Length;
+                }
 
-            File.Delete(oldest.Path);
+                File.Delete(oldest.Path);
+            }
         }
     }
 
@@ -150,6 +178,11 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
     {
         lock (gate)
         {
+            if (segments.Count > 0 && segments[0].First.IsAfter(at) && kept?.Find(at) is { } older)
+            {
+                return older with { Next = older.Next ?? segments[0].First, IsThinned = true };
+            }
+
             int i = Math.Max(0, segments.FindLastIndex(segment => !segment.First.IsAfter(at)));
             return segments.Count == 0
                 ? null
@@ -157,7 +190,11 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
         }
     }
 
-    public void Dispose() => newest?.Dispose();
+    public void Dispose()
+    {
+        newest?.Dispose();
+        kept?.Dispose();
+    }
 
     /// <summary>Behind a bad first frame may lie records that no replay brings again. The name must be free for a replay.</summary>
     private static void PutAside(AuditSegment segment)
@@ -184,6 +221,30 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
         return (length, end);
     }
 
+    /// <summary>They are durable here when this returns. After a crash, some of them may be here already.</summary>
+    private void TakeAdministrative(AuditSegment from)
+    {
+        if (from.IsOrdinary)
+        {
+            return;
+        }
+
+        FrameBuffer frames = new();
+        using FileStream file = OpenToRead(from.Path);
+        while (AuditFrame.Read(file) is { } frame)
+        {
+            if (frame.IsAdministrative && frame.At.IsAfter(last))
+            {
+                frames.Clear();
+                frames.AddCopy(frame);
+                Append(frames, frame.At);
+            }
+        }
+
+        Flush();
+        Trim();
+    }
+
     private void Begin(FrameBuffer frames)
     {
         Flush();
@@ -207,11 +268,11 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes) : ID
             throw;
         }
 
-        Dispose();
+        newest?.Dispose();
         (newest, mayContinue) = (file, true);
         lock (gate)
         {
-            segments.Add(new AuditSegment(frames.First, path, 0));
+            segments.Add(new AuditSegment(frames.First, path, 0) { IsOrdinary = true });
         }
     }
 }

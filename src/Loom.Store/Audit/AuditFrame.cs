@@ -30,6 +30,18 @@ internal readonly struct AuditFrame(byte[] bytes)
 
     public int Length => bytes.Length;
 
+    public ReadOnlySpan<byte> Span => bytes;
+
+    /// <inheritdoc cref="AuditChange.IsAdministrative"/>
+    public bool IsAdministrative
+    {
+        get
+        {
+            int at = HeaderBytes + 16;
+            return !IsMark && AuditChange.IsAdministrative(NextText(ref at));
+        }
+    }
+
     /// <summary>The next frame. Null: the file ends here, or the frame is torn or damaged.</summary>
     public static AuditFrame? Read(Stream file)
     {

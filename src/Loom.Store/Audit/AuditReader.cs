@@ -18,6 +18,7 @@ internal sealed class AuditReader
 
     // The file that is read, by the place of its first frame, and how far.
     private AuditPosition segment;
+    private string path = "";
     private long offset;
 
     /// <exception cref="LoomException">InvalidRequest: the query's cursor is none.</exception>
@@ -81,14 +82,20 @@ internal sealed class AuditReader
     /// <summary>Returns whether the end of the feed is reached.</summary>
     private bool Read(SegmentView view)
     {
-        if (view.Segment.First != segment)
+        if (view.Segment.Path != path)
         {
-            (segment, offset) = (view.Segment.First, 0);
+            (segment, path, offset) = (view.Segment.First, view.Segment.Path, 0);
         }
 
         bool isIntact = offset >= view.Segment.Length || ReadFrames(view);
         if (isIntact && offset < view.Segment.Length)
         {
+            return false;
+        }
+
+        if (!isIntact && feed.Files.Find(segment)?.Segment.Path != path)
+        {
+            // Retention has just taken the file. Some of its records are in another one now.
             return false;
         }
 
@@ -125,7 +132,7 @@ internal sealed class AuditReader
                     return false;
                 }
 
-                Take(frame, view.IsOldest && offset == 0 ? GapReason.Retention : GapReason.Damage);
+                Take(frame, view.IsThinned || (view.IsOldest && offset == 0) ? GapReason.Retention : GapReason.Damage);
                 offset += frame.Length;
             }
 

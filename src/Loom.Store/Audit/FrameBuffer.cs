@@ -22,7 +22,17 @@ internal sealed class FrameBuffer
 
     public bool HasRecord { get; private set; }
 
-    public void Clear() => (Length, HasRecord) = (0, false);
+    /// <summary>It has a record that retention keeps longer.</summary>
+    public bool HasAdministrative { get; private set; }
+
+    public void Clear() => (Length, HasRecord, HasAdministrative) = (0, false, false);
+
+    /// <summary>A frame of another file, as it is.</summary>
+    public void AddCopy(AuditFrame frame)
+    {
+        First = Length == 0 ? frame.At : First;
+        frame.Span.CopyTo(Take(frame.Length));
+    }
 
     public void AddMark(AuditPosition previous, AuditPosition at, GapReason reason)
     {
@@ -41,6 +51,7 @@ internal sealed class FrameBuffer
     )
     {
         HasRecord = true;
+        HasAdministrative |= AuditChange.IsAdministrative(change.Operation);
         int begin = Begin(previous, at);
         bytes[begin + 10] = (byte)change.Actor;
         BinaryPrimitives.WriteInt64LittleEndian(Take(8), clusterTime);

@@ -5,7 +5,7 @@ using MessagePack;
 namespace Loom.Store.Commands;
 
 /// <summary>
-/// The bodies of the commands for users, roles and tokens (see <see cref="CommandWriter"/>):
+/// The bodies of the commands for users, roles, tokens and the audit feed (see <see cref="CommandWriter"/>):
 /// <code>
 /// switch     = [ flags ]                           flags: 1 enables
 /// user add   = [ flags, name, hash ]               flags: 1 has a password
@@ -16,6 +16,7 @@ namespace Loom.Store.Commands;
 /// permission = [ flags, role, kind, start, end ]   flags: 1 grants
 /// token      = [ user, digest, auth revision ]
 /// uses       = [ [ user, digest, auth revision, index ]… ]
+/// audit note = [ operation, actor, user, member, text ]
 /// </code>
 /// Names and hashes are of the bin type, names in UTF-8.
 /// </summary>
@@ -37,6 +38,7 @@ internal static class AuthCommandCodec
             RolePermissionCommand => CommandKind.RolePermission,
             AuthenticateCommand => CommandKind.Authenticate,
             TokenUseCommand => CommandKind.TokenUse,
+            AuditNoteCommand => CommandKind.AuditNote,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
@@ -100,6 +102,14 @@ internal static class AuthCommandCodec
                 }
 
                 break;
+            case AuditNoteCommand note:
+                writer.WriteArrayHeader(5);
+                WriteName(ref writer, note.Operation);
+                writer.Write((byte)note.Actor);
+                WriteName(ref writer, note.User);
+                WriteName(ref writer, note.Member);
+                WriteName(ref writer, note.Text);
+                break;
             default:
                 throw new ArgumentOutOfRangeException(nameof(command));
         }
@@ -149,6 +159,15 @@ internal static class AuthCommandCodec
                 return new AuthenticateCommand(ReadName(ref reader), ReadDigest(ref reader), reader.ReadInt64());
             case (int)CommandKind.TokenUse:
                 return new TokenUseCommand(ReadUses(ref reader));
+            case (int)CommandKind.AuditNote:
+                CommandReader.Expect(ref reader, 5, "audit note");
+                return new AuditNoteCommand(
+                    ReadName(ref reader),
+                    (AuditActor)reader.ReadByte(),
+                    ReadName(ref reader),
+                    ReadName(ref reader),
+                    ReadName(ref reader)
+                );
             default:
                 return null;
         }

@@ -37,6 +37,8 @@ internal enum CommandKind : byte
     /// not give them one.
     /// </summary>
     OwnedLeaseGrant = 21,
+
+    AuditNote = 22,
 }
 
 /// <summary>One write, as the log carries it.</summary>

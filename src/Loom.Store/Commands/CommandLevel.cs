@@ -15,16 +15,20 @@ internal static class CommandLevel
     /// </summary>
     public const int Extended = 6;
 
+    /// <summary><see cref="AuditNoteCommand"/>.</summary>
+    public const int AuditNotes = 7;
+
     /// <summary>Longest payload at <see cref="First"/>: older members store each record whole.</summary>
     public const int FirstPayloadBytes = 1792 * 1024;
 
     /// <summary>What an encoded command needs.</summary>
     public static int Of(ReadOnlySpan<byte> payload) =>
-        payload.Length > FirstPayloadBytes
+        CommandWriter.KindOf(payload) == CommandKind.AuditNote ? AuditNotes
+        : payload.Length > FirstPayloadBytes
         || CommandWriter.KindOf(payload)
             is CommandKind.TokenUse
                 or CommandKind.LargeTransaction
                 or CommandKind.OwnedLeaseGrant
             ? Extended
-            : First;
+        : First;
 }

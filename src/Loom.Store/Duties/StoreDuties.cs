@@ -86,12 +86,16 @@ internal sealed class StoreDuties : IAsyncDisposable
             async stop => await node.ReadBarrierAsync(stop).ConfigureAwait(false),
             log
         );
+        Notes = new AuditNotes(node, propose, time);
         ending = closing.Token;
 
         // Tokens want six looks in their time to live.
         long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);
         looking = LookAsync(TimeSpan.FromTicks(quietTicks), ending);
     }
+
+    /// <summary>Acts for the audit feed, on their way to the log.</summary>
+    public AuditNotes Notes { get; }
 
     /// <summary>Most bytes of state; 0: no quota.</summary>
     public long QuotaBytes { get; }
@@ -150,7 +154,16 @@ internal sealed class StoreDuties : IAsyncDisposable
             last = raising;
         }
 
-        await Task.WhenAll(spacing, compacting, accusing, history.UnderWay, leases.UnderWay, tokens.UnderWay, last)
+        await Task.WhenAll(
+                spacing,
+                compacting,
+                accusing,
+                history.UnderWay,
+                leases.UnderWay,
+                tokens.UnderWay,
+                Notes.UnderWay,
+                last
+            )
             .ConfigureAwait(false);
         closing.Dispose();
     }
@@ -208,6 +221,7 @@ internal sealed class StoreDuties : IAsyncDisposable
             return;
         }
 
+        Notes.Tick(raft, stop);
         StateGeneration state = machine.Current;
         bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum;
         history.Look(now, leads, stop);

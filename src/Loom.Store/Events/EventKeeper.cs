@@ -56,16 +56,22 @@ internal sealed class EventKeeper : IAsyncDisposable
     }
 
     /// <summary>The replicated log does not say who asked for a change of members, so the journal does.</summary>
-    public void ChangeAsked(string caller, MembershipChange change)
-    {
-        string steps = string.Join(", ", change.Steps.Select(step => $"{step.Kind} {step.Id}".ToLowerInvariant()));
+    public void ChangeAsked(string caller, string steps) =>
         log.LogInformation(
             JournalEvents.MemberChangeAsked,
             "{Caller} asks this member to change the members: {Steps}",
             caller,
             steps
         );
-    }
+
+    /// <summary>The audit feed gets this only with a quorum.</summary>
+    public void BackupOpened(string caller, Revision revision) =>
+        log.LogInformation(
+            JournalEvents.BackupOpened,
+            "{Caller} reads a backup of revision {Revision} from this member",
+            caller,
+            revision.Number
+        );
 
     public async ValueTask DisposeAsync()
     {

@@ -6,7 +6,7 @@ namespace Loom.Store;
 [JsonConverter(typeof(JsonStringEnumConverter<AuditActor>))]
 public enum AuditActor : byte
 {
-    /// <summary>The replicated log does not say. That holds for changes of members, and for gaps.</summary>
+    /// <summary>The replicated log does not say. That holds for gaps, and for the record "members".</summary>
     Unknown = 0,
 
     /// <summary>The user that <see cref="AuditRecord.User"/> names.</summary>

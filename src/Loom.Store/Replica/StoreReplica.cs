@@ -99,6 +99,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public HashQueue Hashes { get; }
 
+    public AuditNotes Notes => duties.Notes;
+
     public MemberQuestions Questions => node.Questions;
 
     /// <summary>The journal of events, which closes with the replica. Null: nothing is on a disk.</summary>

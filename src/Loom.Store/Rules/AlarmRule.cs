@@ -41,7 +41,14 @@ internal static class AlarmRule
 
     /// <summary>Why a command is refused while these alarms are active, or 0.</summary>
     public static LoomErrorCode Stops(AlarmTable alarms, Command command) =>
-        command is AlarmCommand or AuthCommand or AuthenticateCommand or TokenUseCommand or LeaseRenewCommand ? 0
+        command
+            is AlarmCommand
+                or AuthCommand
+                or AuthenticateCommand
+                or AuditNoteCommand
+                or TokenUseCommand
+                or LeaseRenewCommand
+            ? 0
         : alarms.Has(AlarmKind.Corrupt) ? LoomErrorCode.CorruptAlarm
         : alarms.Has(AlarmKind.NoSpace) && SpaceCost.Of(command) > 0 ? LoomErrorCode.NoSpace
         : 0;

@@ -102,6 +102,7 @@ internal static class Authorisation
             or AlarmCommand
             or AuthCommand
             or AuthenticateCommand
+            or AuditNoteCommand
             or TokenUseCommand => false,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

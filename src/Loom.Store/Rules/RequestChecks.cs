@@ -55,7 +55,12 @@ internal static class RequestChecks
             TransactionCommand transaction => CheckForm(transaction.Transaction, limits),
             AuthCommand or AuthenticateCommand => AuthChecks.Check(command),
             AlarmCommand alarm => alarm.Alarm.Kind is < AlarmKind.NoSpace or > AlarmKind.LowDisk ? UnknownAlarm : null,
-            CompactCommand or LeaseRevokeCommand or LeaseRenewCommand or LeaseExpireCommand or TokenUseCommand => null,
+            CompactCommand
+            or LeaseRevokeCommand
+            or LeaseRenewCommand
+            or LeaseExpireCommand
+            or AuditNoteCommand
+            or TokenUseCommand => null,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

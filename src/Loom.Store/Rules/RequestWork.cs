@@ -47,6 +47,7 @@ internal ref struct RequestWork(ReadView state)
             or AlarmCommand
             or AuthCommand
             or AuthenticateCommand
+            or AuditNoteCommand
             or TokenUseCommand => true,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

@@ -26,6 +26,7 @@ internal static class SpaceCost
             or AlarmCommand
             or AuthCommand
             or AuthenticateCommand
+            or AuditNoteCommand
             or TokenUseCommand => 0,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

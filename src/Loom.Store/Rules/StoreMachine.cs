@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Store.Commands;
 
 namespace Loom.Store.Rules;
@@ -38,6 +39,10 @@ internal static class StoreMachine
                     AlarmCommand alarm => AlarmRule.Decide(alarm, state, wantsResult),
                     AuthCommand auth => AuthRule.Decide(auth, state, wantsResult),
                     AuthenticateCommand login => AuthRule.Authenticate(login, state, wantsResult),
+                    AuditNoteCommand => new Decision(
+                        new Outcome(0, 0, state.Revision, 0),
+                        wantsResult ? new Revision(state.Revision) : null
+                    ),
                     TokenUseCommand uses => AuthRule.Use(uses, state, wantsResult),
                     _ => throw new ArgumentOutOfRangeException(nameof(command)),
                 };

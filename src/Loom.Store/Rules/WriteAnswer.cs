@@ -24,6 +24,7 @@ internal static class WriteAnswer
             or AlarmCommand
             or AuthCommand
             or AuthenticateCommand
+            or AuditNoteCommand
             or TokenUseCommand => 0,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

@@ -19,6 +19,7 @@ internal static class CommandLabel
             AlarmCommand => "alarm",
             AuthCommand => "change of users",
             AuthenticateCommand => "login",
+            AuditNoteCommand => "audit note",
             TokenUseCommand => "token renewal",
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
@@ -32,7 +33,7 @@ internal static class CommandLabel
             TransactionCommand transaction => KeyOf(transaction.Transaction),
             CompactCommand or LeaseGrantCommand or LeaseRevokeCommand or LeaseRenewCommand or LeaseExpireCommand =>
                 default,
-            AlarmCommand or AuthCommand or AuthenticateCommand or TokenUseCommand => default,
+            AlarmCommand or AuthCommand or AuthenticateCommand or AuditNoteCommand or TokenUseCommand => default,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

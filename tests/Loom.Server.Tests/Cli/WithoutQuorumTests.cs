@@ -21,7 +21,7 @@ internal sealed class WithoutQuorumTests
         cluster = new();
         for (int i = 0; i < ServedCluster.Count; i++)
         {
-            cluster.Start(i, "--bcrypt-cost", "4");
+            cluster.Start(i, "--bcrypt-cost", "4", "--audit-retention-bytes", "1048576");
         }
 
         await cluster.ReadyAsync();
@@ -53,6 +53,12 @@ internal sealed class WithoutQuorumTests
             status.Output + doctor.Output + explained.Output,
             Does.Not.Contain("loom recover").And.Not.Contain("member-down")
         );
+
+        // A backup without a quorum is in the events at once, and in the audit feed when the quorum is back.
+        await UntilAsync(0, $"backup save {cluster.At("saved")} --force");
+        await UntilAsync(0, "events", "reads a backup");
+        cluster.Start(1);
+        await UntilAsync(0, "audit", "anonymous\tbackup\tmember=east1");
     }
 
     [Test]

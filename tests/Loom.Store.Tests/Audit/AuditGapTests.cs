@@ -184,9 +184,13 @@ internal sealed class AuditGapTests : AuditFixture
 
         Assert.That(new DirectoryInfo(Folder).GetFiles().Sum(file => file.Length), Is.InRange(700 << 10, 1 << 20));
         Assert.That(await NextLineAsync(slow), Is.EqualTo("gap reason=retention"));
+
+        // A record of members outlives retention, and has a gap behind it too.
         long[] kept =
         [
-            .. (await ReadAsync(store, new() { After = slow.Current.Cursor })).Select(r => r.Revision.Number),
+            .. (await ReadAsync(store, new() { After = slow.Current.Cursor }))
+                .SkipWhile(r => r.IsGap)
+                .Select(r => r.Revision.Number),
         ];
         Assert.That(kept, Has.Length.GreaterThan(15));
         Assert.That(kept, Is.EqualTo(Enumerable.Range(63 - kept.Length, kept.Length)));

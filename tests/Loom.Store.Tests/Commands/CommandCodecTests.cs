@@ -110,6 +110,9 @@ internal sealed class CommandCodecTests
 
     private static readonly Gen<Command> OwnCommand = Gen.OneOf(
         AuthCommands,
+        Gen.Select(Names, Names, Names, Gen.Byte[0, 4], (operation, user, text, actor) =>
+            (Command)new AuditNoteCommand(operation, (AuditActor)actor, user, "m", text)
+        ),
         Puts.Select(put => (Command)new PutCommand(put)),
         Deletes.Select(delete => (Command)new DeleteCommand(delete)),
         Transactions(3).Select(transaction => (Command)new TransactionCommand(transaction)),
