@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using System.Security.Cryptography;
 // Loom.AspNetCore compiles this file, too, and has the namespace already.
 #pragma warning disable IDE0005
 using Microsoft.Extensions.Logging;
@@ -105,6 +106,10 @@ internal sealed class CertificateMonitor : IDisposable
             }
 
             warnings = found;
+        }
+        catch (CryptographicException)
+        {
+            // The application has disposed of its certificate. A timer's exception would end the process.
         }
         finally
         {

@@ -62,6 +62,11 @@ internal sealed class ContextTests
         "context now endpoints http://now:1 user ann password (hidden)"
     )]
     [TestCase("--context now --endpoints f:1 --password p", "", "context now endpoints f:1 user ann password (hidden)")]
+    [TestCase(
+        "--context now --endpoints https://now:1",
+        "",
+        "context now endpoints https://now:1 user ann password (hidden)"
+    )]
     [TestCase("--context other --endpoints f:1", "", "context other endpoints f:1 user bob")]
     [TestCase("--endpoints f:1", "LOOM_ENDPOINTS=v:1", "endpoints f:1")]
     [TestCase("", "ETCDCTL_ENDPOINTS=v:1", "endpoints v:1")]

@@ -58,7 +58,12 @@ internal sealed record Connection
                 Key = Cert is null ? context.Key : null,
             }
         );
-        string? foreign = all.Urls.Except(context.Urls, StringComparer.OrdinalIgnoreCase).FirstOrDefault();
+
+        // Adding TLS to an endpoint of the context is safe. Taking it away is not.
+        IEnumerable<string> own = context.Urls.SelectMany(url =>
+            (string[])[url, url.Replace("http://", "https://", StringComparison.OrdinalIgnoreCase)]
+        );
+        string? foreign = all.Urls.Except(own, StringComparer.OrdinalIgnoreCase).FirstOrDefault();
         return foreign is not null && all.HasPassword && !HasPassword
             ? throw new CommandException(
                 ExitCode.Usage,
