@@ -81,8 +81,24 @@ internal sealed class TransactionReads(ILoomStore store)
         }
     }
 
-    public KeyValue? Get(ILoomStore source, ReadOnlyMemory<byte> key) =>
-        Range(source, new RangeQuery(KeyRange.Single(key))).Pairs is [{ } pair] ? pair : null;
+    public KeyValue? Get(ILoomStore source, ReadOnlyMemory<byte> key)
+    {
+        lock (Gate)
+        {
+            Begin(source);
+            RangeQuery query = new(KeyRange.Single(key)) { Revision = Revision };
+
+            // Most reads come before all writes, and need no merging.
+            bool isStored = Writes.Count == 0;
+            RangeResult read = isStored ? FetchPinned(source, query) : Read(source, query);
+            if (isStored)
+            {
+                Protect(query.Range, read);
+            }
+
+            return read.Pairs is [{ } pair] ? pair : null;
+        }
+    }
 
     /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
     /// <param name="query">With a limit, the read ends one key later, and the count includes no key behind that.</param>
@@ -179,16 +195,7 @@ internal sealed class TransactionReads(ILoomStore store)
             }
         );
         KeyRange seen = Seen(query, stored);
-        if (Set.Count <= ReadSet.MaxConditions)
-        {
-            Set.AddRange(seen, stored.Pairs, Revision);
-        }
-
-        if (Set.Count > ReadSet.MaxConditions)
-        {
-            throw TransactionErrors.TooManyReads();
-        }
-
+        Protect(seen, stored);
         if (writes.Length == 0)
         {
             return Shape(query, stored.Pairs, Revision);
@@ -201,6 +208,19 @@ internal sealed class TransactionReads(ILoomStore store)
         }
 
         return Shape(query, pairs, Revision);
+    }
+
+    private void Protect(KeyRange seen, RangeResult stored)
+    {
+        if (Set.Count <= ReadSet.MaxConditions)
+        {
+            Set.AddRange(seen, stored.Pairs, Revision);
+        }
+
+        if (Set.Count > ReadSet.MaxConditions)
+        {
+            throw TransactionErrors.TooManyReads();
+        }
     }
 
     private RangeResult FetchPinned(ILoomStore source, RangeQuery query)

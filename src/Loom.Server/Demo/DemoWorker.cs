@@ -25,6 +25,7 @@ internal static class DemoWorker
         {
             Concurrency = 3,
             TimeToLive = TimeToLive,
+            TakeoverDelay = StepTime,
             LoggerFactory = logs,
         };
         await new LoomJobs(store, Queue)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.Snapshots;
@@ -17,6 +18,7 @@ internal sealed class AppliedState
 {
     private readonly StagedView staged;
     private readonly StateContent content;
+    private readonly TransientHistory transient = new();
     private readonly BatchHash hash = new();
     private readonly long epoch;
     private byte[] scratch = new byte[4096];
@@ -97,6 +99,7 @@ internal sealed class AppliedState
 #endif
             Generation.Index.Publish();
         Generation.Publish(Revision, alarms, auth, content.Sums, Leases);
+        Generation.TransientHistoryBytes = transient.Bytes;
         if (compactRevision != Generation.CompactRevision)
         {
             Generation.PublishCompaction(compactRevision);
@@ -146,6 +149,7 @@ internal sealed class AppliedState
         {
             compactRevision = revision;
             content.Compact(revision);
+            transient.Compact(revision);
         }
 
         alarms = batch.Alarms ?? alarms;
@@ -173,12 +177,13 @@ internal sealed class AppliedState
     private void Install(in Change change, in RecordMark mark)
     {
         IKeyIndex keys = Generation.Index;
-        content.Add(
-            change.At,
-            change.IsTombstone,
-            mark,
-            keys.TryGetNewest(change.Key.Span, out KeyHead old) ? old : null
-        );
+        bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
+        content.Add(change.At, change.IsTombstone, mark, replaces ? old : null);
+        if (replaces && !old.IsDeleted && (old.Mark.HasLease || JobKeyForm.IsJobKey(change.Key.Span)))
+        {
+            transient.Add(change.At.Main, old.Mark.Bytes + Generation.Records.RecordOverheadBytes);
+        }
+
         if (change.IsTombstone)
         {
             keys.Delete(change.Key.Span, change.At, mark);

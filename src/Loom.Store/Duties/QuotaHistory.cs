@@ -11,6 +11,7 @@ namespace Loom.Store.Duties;
 /// History makes room before a put is refused for the quota: versions that were replaced more than three minutes ago
 /// go. Otherwise a client that writes before each compaction, as Kubernetes does, could never compact a full store.
 /// Younger history stays: clients that read in pages, or begin a watch again where it broke off, need it.
+/// It goes too only if writes are refused otherwise, and much of it is of jobs or of keys with a lease.
 /// </summary>
 /// <param name="machine">The state.</param>
 /// <param name="quotaBytes">Most bytes of state; 0: no quota, and nothing to do.</param>
@@ -26,7 +27,7 @@ internal sealed class QuotaHistory(
     ILogger log
 )
 {
-    /// <summary>History that is younger stays, whatever the quota says.</summary>
+    /// <summary>History that is younger stays, unless short-lived keys have filled the store.</summary>
     public const long KeptMilliseconds = 3 * 60_000;
 
     private const long PauseMilliseconds = 10_000;
@@ -63,6 +64,13 @@ internal sealed class QuotaHistory(
         StateGeneration state = machine.Current;
         ages.Sample(now, state.Revision);
         Volatile.Write(ref old, ages.Newest(now));
+
+        // The alarm refuses puts that would fit, so no put asks for room.
+        if (leads && state.Alarms.Has(AlarmKind.NoSpace) && state.Sizes.InUseBytes >= nearBytes && HasTransient(state))
+        {
+            _ = MakeRoomAsync(dropsYoung: true, stop);
+        }
+
         if (
             quotaBytes <= 0
             || state.Sizes.InUseBytes < (leads ? nearBytes : quotaBytes)
@@ -86,21 +94,25 @@ internal sealed class QuotaHistory(
             );
         }
 
-        _ = MakeRoomAsync(stop);
+        _ = MakeRoomAsync(dropsYoung: false, stop);
     }
 
     /// <summary>
     /// Drops what is old, once for all who ask. Completes when its space is free, or cannot be for now; at once when
     /// there is nothing to drop. Any thread.
     /// </summary>
-    public Task MakeRoomAsync(CancellationToken stop)
+    /// <param name="dropsYoung">Drops all history, if that of short-lived keys is worth it.</param>
+    /// <param name="stop">Ends the work.</param>
+    public Task MakeRoomAsync(bool dropsYoung, CancellationToken stop)
     {
         lock (gate)
         {
             StateGeneration state = machine.Current;
-            if (dropping.IsCompleted && !stop.IsCancellationRequested && (HasOld(state) || IsTrimming(state)))
+            long to = dropsYoung && HasTransient(state) ? state.Revision : Volatile.Read(ref old);
+            bool drops = to > Math.Max(0, state.CompactRevision);
+            if (dropping.IsCompleted && !stop.IsCancellationRequested && (drops || IsTrimming(state)))
             {
-                dropping = DropAsync(state, stop);
+                dropping = DropAsync(drops ? to : 0, stop);
             }
 
             return dropping;
@@ -109,16 +121,20 @@ internal sealed class QuotaHistory(
 
     private bool HasOld(StateGeneration state) => Volatile.Read(ref old) > Math.Max(0, state.CompactRevision);
 
+    /// <summary>A small gain would make each reader of pages begin again, and soon once more.</summary>
+    private bool HasTransient(StateGeneration state) =>
+        quotaBytes > 0 && state.TransientHistoryBytes >= (quotaBytes - nearBytes) / 2;
+
     private bool IsTrimming(StateGeneration state) =>
         machine.Trimming.Done < state.CompactRevision && Volatile.Read(ref heldUp) != state.CompactRevision;
 
-    private async Task DropAsync(StateGeneration state, CancellationToken stop)
+    private async Task DropAsync(long to, CancellationToken stop)
     {
         try
         {
-            if (HasOld(state))
+            if (to > 0)
             {
-                await propose(new CompactCommand(Volatile.Read(ref old)), stop).ConfigureAwait(false);
+                await propose(new CompactCommand(to), stop).ConfigureAwait(false);
             }
 
             for (int i = 0; machine.Trimming.Done < machine.Current.CompactRevision; i++)

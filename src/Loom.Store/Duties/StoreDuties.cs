@@ -113,11 +113,16 @@ internal sealed class StoreDuties : IAsyncDisposable
     public bool FitsQuota(long cost) => QuotaBytes <= 0 || machine.Current.Sizes.InUseBytes + cost < QuotaBytes;
 
     /// <summary>
-    /// Whether a put of this cost passes the quota once history that is old has made room. Any thread.
+    /// Whether a put of this cost passes the quota once history has made room. Any thread.
     /// </summary>
     public async ValueTask<bool> MakeRoomAsync(long cost)
     {
-        await history.MakeRoomAsync(ending).ConfigureAwait(false);
+        await history.MakeRoomAsync(dropsYoung: false, ending).ConfigureAwait(false);
+        if (!FitsQuota(cost))
+        {
+            await history.MakeRoomAsync(dropsYoung: true, ending).ConfigureAwait(false);
+        }
+
         return FitsQuota(cost);
     }
 

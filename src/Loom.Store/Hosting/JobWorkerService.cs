@@ -11,17 +11,41 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
 
+    private readonly CancellationTokenSource abandon = new();
+
     /// <inheritdoc cref="StoreStart.Opened"/>
     public Task Opened { get; init; } = Task.CompletedTask;
+
+    /// <summary>When the host's time is over, the jobs are given back while the store is still open.</summary>
+    public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await base.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (ExecuteTask is { IsCompleted: false } running)
+        {
+            // Without a quorum, the worker's lease bounds this wait.
+            await abandon.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    public override void Dispose()
+    {
+        base.Dispose();
+        abandon.Dispose();
+    }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
-        while (!stoppingToken.IsCancellationRequested)
+
+        // Services stop one after the other, but all workers drain at once, and before the services of their handlers.
+        CancellationToken hostStops = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, hostStops);
+        while (!stop.IsCancellationRequested)
         {
             try
             {
-                await jobs.RunAsync(HandleAsync, options, stoppingToken).ConfigureAwait(false);
+                await jobs.RunUntilAsync(HandleAsync, options, stop.Token, abandon.Token).ConfigureAwait(false);
             }
             catch (ObjectDisposedException)
             {
@@ -33,7 +57,7 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
 #pragma warning restore CA1031
             {
                 options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(fault, jobs.Name);
-                await Task.Delay(RestartDelay, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(RestartDelay, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }

@@ -12,16 +12,29 @@ internal sealed class Claimer(WorkerParts worker)
 
     public async ValueTask<JobClaim?> TryAsync(OpenJob job, CancellationToken token)
     {
-        if (!job.Record.HasAttemptsLeft)
+        bool isTakeover = job.Record.State == JobState.Running;
+        JobRecord record = isTakeover ? job.Record.Orphaned() : job.Record;
+        if (!record.HasAttemptsLeft || record.KillsWorkers)
         {
-            await PutAsideAsync(job, token).ConfigureAwait(false);
+            await PutAsideAsync(job, isTakeover ? Died(record) : record, token).ConfigureAwait(false);
+            return null;
+        }
+
+        record = isTakeover ? record.TakenOver() : record;
+        if (isTakeover && record.RunsAlone)
+        {
+            // The pause lets a supervisor bring the dead server back, before the job can end another one.
+            JobRecord waiting = Died(record).WaitingUntil(store.Time.GetUtcNow() + worker.Options.TakeoverDelay);
+            await store
+                .TransactAsync(new(Free(job), JobWrites.Wait(keys, job.Id, waiting), []), null, token)
+                .ConfigureAwait(false);
             return null;
         }
 
         RenewedLease lease = await worker.Lease.ForClaimAsync(token).ConfigureAwait(false);
         try
         {
-            return await ClaimAsync(job, lease).ConfigureAwait(false);
+            return await ClaimAsync(job, record, lease).ConfigureAwait(false);
         }
         catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound)
         {
@@ -37,11 +50,14 @@ internal sealed class Claimer(WorkerParts worker)
         }
     }
 
+    private static JobRecord Died(JobRecord record) =>
+        record.Failed($"The worker {record.Worker} stopped answering during the last attempt.");
+
     /// <summary>The caller's token has no part in this: a claim without a caller would stand for ever (J3).</summary>
-    private async ValueTask<JobClaim?> ClaimAsync(OpenJob job, RenewedLease lease)
+    private async ValueTask<JobClaim?> ClaimAsync(OpenJob job, JobRecord record, RenewedLease lease)
     {
         (string name, long epoch) = self ??= Self.Of(store.Status, worker.Options);
-        JobRecord begun = job.Record.Begun(name);
+        JobRecord begun = record.Begun(name);
         byte[] claimKey = keys.Claim[job.Id];
 
         // Tells this try's claim from every other, also from an earlier one of the same worker.
@@ -93,12 +109,8 @@ internal sealed class Claimer(WorkerParts worker)
     }
 
     /// <summary>The worker of the last attempt died. The job may be what killed it, so it is not begun again.</summary>
-    private async ValueTask PutAsideAsync(OpenJob job, CancellationToken token)
+    private async ValueTask PutAsideAsync(OpenJob job, JobRecord record, CancellationToken token)
     {
-        JobRecord record =
-            job.Record.State == JobState.Running
-                ? job.Record.Failed($"The worker {job.Record.Worker} stopped answering during the last attempt.")
-                : job.Record;
         Operation[] writes = JobWrites.PutAside(keys, job.Id, record.Ended(JobState.Dead, store.Time.GetUtcNow()));
         if ((await store.TransactAsync(new(Free(job), writes, []), null, token).ConfigureAwait(false)).Succeeded)
         {

@@ -59,7 +59,7 @@ internal sealed class HeldJob : IAsyncDisposable
     public async ValueTask FailAsync(string error, bool retry, CancellationToken token)
     {
         DateTimeOffset now = worker.Store.Time.GetUtcNow();
-        JobRecord failed = Record.Failed(error);
+        JobRecord failed = Record.Failed(error) with { Deaths = 0 };
         bool again = retry && Record.HasAttemptsLeft;
         Operation[] writes = again
             ? JobWrites.Wait(Keys, Id, failed.WaitingUntil(now + worker.Options.DelayAfter(Record.Attempts)))

@@ -15,4 +15,5 @@ internal static class JobEvents
     public static readonly EventId ScheduleRefused = new(3106, nameof(ScheduleRefused));
     public static readonly EventId HandlerThrewLate = new(3107, nameof(HandlerThrewLate));
     public static readonly EventId WorkerEnded = new(3108, nameof(WorkerEnded));
+    public static readonly EventId JobGivenBack = new(3109, nameof(JobGivenBack));
 }

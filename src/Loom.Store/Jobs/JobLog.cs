@@ -33,6 +33,15 @@ internal static class JobLog
             queue
         );
 
+    public static void GivenBack(this ILogger log, Exception? exception, string job, string queue) =>
+        log.LogInformation(
+            JobEvents.JobGivenBack,
+            exception,
+            "This worker stops, and gives the job {Job} in {Queue} back. The attempt does not count.",
+            job,
+            queue
+        );
+
     public static void EndNotSaved(this ILogger log, string job, string queue, string message) =>
         log.LogWarning(
             JobEvents.JobEndNotSaved,

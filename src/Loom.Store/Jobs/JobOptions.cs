@@ -6,8 +6,9 @@ public sealed record JobOptions
     internal static JobOptions Default { get; } = new();
 
     /// <summary>
-    /// The job's id, which makes it unique: enqueueing does nothing while the queue knows a job with this id, in any
-    /// state. So a caller can repeat an enqueue whose outcome is unknown. 1 to 512 characters. Default: a new id.
+    /// The job's id, which makes it unique: enqueueing does nothing while a job with this id waits, runs or is done. So a
+    /// caller can repeat an enqueue whose outcome is unknown. A dead or cancelled job is replaced, with its progress.
+    /// 1 to 512 characters. Default: a new id.
     /// </summary>
     public string? Key { get; init; }
 

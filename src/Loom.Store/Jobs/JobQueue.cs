@@ -51,10 +51,12 @@ public partial class JobQueue
     /// <summary>
     /// Adds a job to a transaction, so that the job and the transaction's data appear together or not at all.
     /// </summary>
-    /// <param name="transaction">The job takes one operation of the branch that is being built, and nests two.</param>
+    /// <param name="transaction">The job takes one operation of the branch that is being built, and nests up to four.</param>
     /// <param name="payload">What the worker gets. It counts towards the size limit of the request.</param>
     /// <param name="options">Key, delay, priority and attempts.</param>
-    /// <returns>The job's id.</returns>
+    /// <returns>
+    /// The job's id. Whether a job with a key was added stands in the <see cref="NestedResult"/> of its operation.
+    /// </returns>
     public string Enqueue(TransactionBuilder transaction, ReadOnlyMemory<byte> payload, JobOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(transaction);
@@ -72,12 +74,17 @@ public partial class JobQueue
             // A job without a delay is due on every clock, however far the clocks are apart.
             DueAt = options.Delay > TimeSpan.Zero ? now + options.Delay : null,
         };
-        transaction.Add(JobWrites.Enqueue(Keys, id, record, payload));
+        transaction.Add(
+            options.Key is null
+                ? JobWrites.Enqueue(Keys, id, record, payload)
+                : JobWrites.EnqueueKeyed(Keys, id, record, payload)
+        );
         return id;
     }
 
-    /// <summary>Enqueues a job by itself, and returns its id. If its key is known already, nothing changes.</summary>
-    public async ValueTask<string> EnqueueAsync(
+    /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
+    /// <exception cref="LoomException">NoSpace: the data has reached four fifths of the quota. Workers go on.</exception>
+    public async ValueTask<EnqueueResult> EnqueueAsync(
         ReadOnlyMemory<byte> payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
@@ -85,8 +92,11 @@ public partial class JobQueue
     {
         TransactionBuilder transaction = new();
         string id = Enqueue(transaction, payload, options);
-        await run(transaction.Build(), cancellationToken).ConfigureAwait(false);
-        return id;
+
+        // Not nested: the branch of the whole transaction survives a retry, and its results do not (P2).
+        Transaction enqueue = ((NestedOperation)transaction.Build().Success[0]).Transaction;
+        TransactionResult result = await run(enqueue, cancellationToken).ConfigureAwait(false);
+        return new EnqueueResult { Id = id, WasAdded = result.Succeeded };
     }
 
     /// <summary>A job with its payload and progress. Null: the queue does not know it, or not any more.</summary>
@@ -134,16 +144,22 @@ public partial class JobQueue
     /// <summary>
     /// Cancels a job that waits or runs. Its worker's token is cancelled, and the store refuses that worker's writes.
     /// </summary>
+    /// <remarks>A store that refuses all puts keeps no record of the job, and the job cannot be retried.</remarks>
     /// <returns>False, and nothing changed: the job is unknown or has ended.</returns>
-    public ValueTask<bool> CancelAsync(string id, CancellationToken cancellationToken = default) =>
-        ChangeAsync(
-            id,
-            job =>
-                job.IsOpen
-                    ? JobWrites.PutAside(Keys, id, job.Record.Ended(JobState.Cancelled, time.GetUtcNow()))
-                    : null,
-            cancellationToken
-        );
+    public async ValueTask<bool> CancelAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Operation[]? Cancel(StoredJob job) =>
+            job.IsOpen ? JobWrites.PutAside(Keys, id, job.Record.Ended(JobState.Cancelled, time.GetUtcNow())) : null;
+        try
+        {
+            return await ChangeAsync(id, Cancel, cancellationToken).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.NoSpace)
+        {
+            return await ChangeAsync(id, job => job.IsOpen ? JobWrites.Forget(Keys, id) : null, cancellationToken)
+                .ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Forgets a job that has ended. Its key can be enqueued again.</summary>
     /// <returns>False, and nothing changed: the job is unknown, waits or runs.</returns>

@@ -11,6 +11,10 @@ internal sealed record JobRecord
     public static readonly TimeSpan LongestWait = TimeSpan.FromDays(36_500);
     private const int LongestError = 2_000;
 
+    // A worker that dies once says nothing about its jobs (J4).
+    private const int DeathsBeforeAlone = 2;
+    private const int DeathsBeforeDead = 4;
+
     /// <summary>Running without a claim key means that the worker's lease has ended.</summary>
     public JobState State { get; init; }
 
@@ -21,6 +25,9 @@ internal sealed record JobRecord
     public int MaxAttempts { get; init; }
 
     public int Takeovers { get; init; }
+
+    /// <summary>The attempts in a row that ended with their worker's lease. One that has just ended so is not counted yet.</summary>
+    public int Deaths { get; init; }
 
     public DateTimeOffset CreatedAt { get; init; }
 
@@ -36,6 +43,12 @@ internal sealed record JobRecord
     public long Claim { get; init; }
 
     public bool HasAttemptsLeft => Attempts < MaxAttempts;
+
+    /// <summary>The job may be what kills its workers, so no other job shall run beside it.</summary>
+    public bool RunsAlone => Deaths >= DeathsBeforeAlone;
+
+    /// <summary>Its workers have also died while it ran alone.</summary>
+    public bool KillsWorkers => Deaths >= DeathsBeforeDead;
 
     /// <summary>Bytes that no queue wrote read as a job without attempts, which a worker puts aside.</summary>
     public static JobRecord Read(ReadOnlyMemory<byte> bytes)
@@ -59,10 +72,14 @@ internal sealed record JobRecord
         {
             State = JobState.Running,
             Attempts = Attempts + 1,
-            Takeovers = Takeovers + (State == JobState.Running ? 1 : 0),
             DueAt = null,
             Worker = worker,
         };
+
+    /// <summary>The worker of the last attempt has died.</summary>
+    public JobRecord Orphaned() => this with { State = JobState.Waiting, Deaths = Deaths + 1 };
+
+    public JobRecord TakenOver() => this with { Takeovers = Takeovers + 1 };
 
     public JobRecord GivenBack() => this with { State = JobState.Waiting, Attempts = Attempts - 1 };
 
@@ -87,6 +104,7 @@ internal sealed record JobRecord
         {
             State = JobState.Waiting,
             Attempts = 0,
+            Deaths = 0,
             MaxAttempts = Math.Max(1, MaxAttempts),
             EndedAt = null,
         };

@@ -1,21 +1,34 @@
 namespace Loom.Store.Jobs;
 
 /// <summary>Runs a handler for each job that a worker claims, and ends the job as the handler ended.</summary>
-internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationToken, Task> handler)
+/// <param name="worker">Claims the jobs.</param>
+/// <param name="handler">Does one job.</param>
+/// <param name="abandon">The process is about to end: jobs are given back, although their handlers still run.</param>
+internal sealed class JobRunner(
+    JobWorker worker,
+    Func<JobClaim, CancellationToken, Task> handler,
+    CancellationToken abandon
+)
 {
     private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(1);
     private const long ComplaintMilliseconds = 10_000;
 
     private readonly WorkerParts parts = worker.Parts;
+    private readonly WorkerLoad load = new(worker.Parts.View.JobsChanged);
     private long nextComplaint;
 
+    /// <summary>After a stop it claims no more jobs, and cancels the handlers when their time to drain is over.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        using CancellationTokenSource drained = CancellationTokenSource.CreateLinkedTokenSource(abandon);
+        using CancellationTokenRegistration drain = ending.Token.Register(() =>
+            drained.CancelAfter(parts.Options.DrainTimeout)
+        );
         await Task.WhenAll(
                 Enumerable
                     .Range(0, parts.Options.Concurrency)
-                    .Select(_ => Task.Run(() => ClaimAndRunAsync(ending), CancellationToken.None))
+                    .Select(_ => Task.Run(() => ClaimAndRunAsync(ending, drained.Token), CancellationToken.None))
             )
             .ConfigureAwait(false);
     }
@@ -28,17 +41,23 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
                 or LoomErrorCode.TooManyLeases
                 or LoomErrorCode.AuthRevisionOld;
 
-    private async Task ClaimAndRunAsync(CancellationTokenSource ending)
+    private async Task ClaimAndRunAsync(CancellationTokenSource ending, CancellationToken drained)
     {
         try
         {
             while (true)
             {
                 JobClaim job = await ClaimAsync(ending.Token).ConfigureAwait(false);
-                await using (job.ConfigureAwait(false))
+                try
                 {
                     ending.Token.ThrowIfCancellationRequested();
-                    await AttemptAsync(job, ending.Token).ConfigureAwait(false);
+                    Exception? fault = await HandleAsync(job, drained).ConfigureAwait(false);
+                    await SettleAsync(job, fault, ending.Token).ConfigureAwait(false);
+                }
+                finally
+                {
+                    await job.DisposeAsync().ConfigureAwait(false);
+                    load.Leave(job.Held.Record.RunsAlone);
                 }
             }
         }
@@ -56,7 +75,7 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
         {
             try
             {
-                return await worker.ClaimAsync(stop).ConfigureAwait(false);
+                return await worker.ClaimWithAsync(load, stop).ConfigureAwait(false);
             }
             catch (LoomException fault) when (CanBeMended(fault) && !parts.View.HasFailed)
             {
@@ -75,9 +94,8 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
         }
     }
 
-    private async Task AttemptAsync(JobClaim job, CancellationToken stop)
+    private async Task SettleAsync(JobClaim job, Exception? fault, CancellationToken stop)
     {
-        Exception? fault = await HandleAsync(job, stop).ConfigureAwait(false);
         try
         {
             await EndAsync(job, fault, stop).ConfigureAwait(false);
@@ -98,18 +116,30 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
     }
 
     /// <summary>What the handler threw, or null.</summary>
-    private async Task<Exception?> HandleAsync(JobClaim job, CancellationToken stop)
+    private async Task<Exception?> HandleAsync(JobClaim job, CancellationToken drained)
     {
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(stop, job.Lost);
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(drained, job.Lost);
         try
         {
-            await handler(job, ending.Token).ConfigureAwait(false);
+            // On another thread, so that a handler that blocks can be abandoned too.
+            CancellationToken token = ending.Token;
+            await (
+                abandon.CanBeCanceled
+                    ? Task.Run(() => handler(job, token), CancellationToken.None).WaitAsync(abandon)
+                    : handler(job, token)
+            ).ConfigureAwait(false);
             return null;
         }
 #pragma warning disable CA1031 // Whatever a handler throws fails its job, not the worker.
         catch (Exception fault)
 #pragma warning restore CA1031
         {
+            // An abandoned handler must get its cancellation before the source is disposed of.
+            if (abandon.IsCancellationRequested)
+            {
+                await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return fault;
         }
     }
@@ -131,7 +161,12 @@ internal sealed class JobRunner(JobWorker worker, Func<JobClaim, CancellationTok
         {
             parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
         }
-        else if (fault is not OperationCanceledException || !stop.IsCancellationRequested)
+        else if (stop.IsCancellationRequested)
+        {
+            // Client libraries wrap a cancellation, and the services of a handler may have stopped first.
+            parts.Log.GivenBack(fault is OperationCanceledException ? null : fault, job.Id, parts.Keys.Queue);
+        }
+        else
         {
             parts.Log.AttemptFailed(fault, job.Held.Record.Attempts, job.Id, parts.Keys.Queue);
             string error = fault?.ToString()

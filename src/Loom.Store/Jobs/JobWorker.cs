@@ -48,25 +48,8 @@ public sealed class JobWorker : IAsyncDisposable
     /// <returns>The claim, which the caller must dispose of.</returns>
     /// <exception cref="LoomException">The member has stopped, or the store refuses the claim: NoSpace, PermissionDenied.</exception>
     /// <exception cref="ObjectDisposedException">The worker was disposed of.</exception>
-    public async ValueTask<JobClaim> ClaimAsync(CancellationToken cancellationToken = default)
-    {
-        try
-        {
-            while (true)
-            {
-                OpenJob job = await NextAsync(cancellationToken).ConfigureAwait(false);
-                if (await TryClaimAsync(job, cancellationToken).ConfigureAwait(false) is { } claim)
-                {
-                    return claim;
-                }
-            }
-        }
-        catch (OperationCanceledException)
-            when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-        {
-            throw new ObjectDisposedException(nameof(JobWorker));
-        }
-    }
+    public ValueTask<JobClaim> ClaimAsync(CancellationToken cancellationToken = default) =>
+        ClaimWithAsync(null, cancellationToken);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -76,8 +59,38 @@ public sealed class JobWorker : IAsyncDisposable
         await Parts.Lease.DisposeAsync().ConfigureAwait(false);
     }
 
+    /// <summary>With a load, the claim has entered it, and the caller leaves it when the job has ended.</summary>
+    internal async ValueTask<JobClaim> ClaimWithAsync(WorkerLoad? load, CancellationToken token)
+    {
+        try
+        {
+            JobClaim? claim = null;
+            while (claim is null)
+            {
+                OpenJob job = await NextAsync(load, token).ConfigureAwait(false);
+                try
+                {
+                    claim = await TryClaimAsync(job, token).ConfigureAwait(false);
+                }
+                finally
+                {
+                    if (claim is null)
+                    {
+                        load?.Leave(job.NeedsIdleWorker);
+                    }
+                }
+            }
+
+            return claim;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested && !token.IsCancellationRequested)
+        {
+            throw new ObjectDisposedException(nameof(JobWorker));
+        }
+    }
+
     /// <summary>One caller at a time waits for the view, so that a change wakes one and not all.</summary>
-    private async ValueTask<OpenJob> NextAsync(CancellationToken token)
+    private async ValueTask<OpenJob> NextAsync(WorkerLoad? load, CancellationToken token)
     {
         TimeProvider time = Parts.Store.Time;
         await turn.WaitAsync(token).ConfigureAwait(false);
@@ -86,8 +99,14 @@ public sealed class JobWorker : IAsyncDisposable
             while (true)
             {
                 Task change = Parts.View.JobsChanged.Next;
-                if (Parts.View.Take(time.GetUtcNow(), Random.Shared.Next(choice), out DateTimeOffset? due) is { } job)
+                DateTimeOffset? due = null;
+                if (
+                    load is not { RunsOneAlone: true }
+                    && Parts.View.Take(time.GetUtcNow(), Random.Shared.Next(choice), load?.IsIdle ?? true, out due)
+                        is { } job
+                )
                 {
+                    load?.Enter(job.NeedsIdleWorker);
                     return job;
                 }
 

@@ -21,6 +21,18 @@ public sealed class JobWorkerOptions
     public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
+    /// How long a job waits when its worker has died twice in a row. Then it runs alone in its worker. Give your
+    /// supervisor this time to bring a server back. Default 30 s.
+    /// </summary>
+    public TimeSpan TakeoverDelay { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// How long handlers may go on after a stop, before their tokens are cancelled. Keep it below the host's shutdown
+    /// timeout. It counts real time, also in tests. Default 5 s; at most a day.
+    /// </summary>
+    public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>
     /// How long the store remembers a job that is done, and so its <see cref="JobOptions.Key"/>. It may take 2 % and 3 s
     /// longer. Default 1 hour; at least 1 minute.
     /// </summary>
@@ -44,6 +56,10 @@ public sealed class JobWorkerOptions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(MaxRetryDelay, Jobs.JobRecord.LongestWait);
         ArgumentOutOfRangeException.ThrowIfLessThan(KeepDone, TimeSpan.FromMinutes(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDone, Jobs.JobRecord.LongestWait);
+        ArgumentOutOfRangeException.ThrowIfLessThan(TakeoverDelay, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(TakeoverDelay, Jobs.JobRecord.LongestWait);
+        ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));
         return (JobWorkerOptions)MemberwiseClone();
     }
 

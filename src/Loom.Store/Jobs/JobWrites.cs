@@ -5,7 +5,7 @@ namespace Loom.Store.Jobs;
 /// <summary>The operations that move a job from one state to the next. Their callers add the conditions.</summary>
 internal static class JobWrites
 {
-    /// <summary>Nested, so that a job that exists already does not fail the caller's transaction.</summary>
+    /// <summary>Adds a job with a new id. Nested, so that a job that exists already does not fail the caller's transaction.</summary>
     public static NestedOperation Enqueue(JobKeys keys, string id, JobRecord record, ReadOnlyMemory<byte> payload) =>
         new(
             new Transaction(
@@ -13,6 +13,26 @@ internal static class JobWrites
                 payload.IsEmpty
                     ? [new PutOperation(keys.Open[id], record.ToBytes())]
                     : [new PutOperation(keys.Open[id], record.ToBytes()), new PutOperation(keys.Payload[id], payload)],
+                []
+            )
+        );
+
+    /// <summary>Adds a job in place of a dead or cancelled one. Of the jobs that have ended, only a done one has a lease.</summary>
+    public static NestedOperation EnqueueKeyed(
+        JobKeys keys,
+        string id,
+        JobRecord record,
+        ReadOnlyMemory<byte> payload
+    ) =>
+        new(
+            new Transaction(
+                [Missing(keys.Open[id]), Lease(keys.Ended[id]) == 0],
+                [
+                    keys.Ended.Delete(id),
+                    keys.Progress.Delete(id),
+                    new PutOperation(keys.Open[id], record.ToBytes()),
+                    payload.IsEmpty ? keys.Payload.Delete(id) : new PutOperation(keys.Payload[id], payload),
+                ],
                 []
             )
         );
@@ -30,13 +50,11 @@ internal static class JobWrites
 
     /// <summary>Only the record stays, until its lease ends.</summary>
     public static Operation[] Finish(JobKeys keys, string id, JobRecord record, long lease) =>
-        [
-            keys.Claim.Delete(id),
-            keys.Open.Delete(id),
-            keys.Payload.Delete(id),
-            keys.Progress.Delete(id),
-            new PutOperation(keys.Ended[id], record.ToBytes()) { Lease = lease },
-        ];
+        [.. Forget(keys, id), new PutOperation(keys.Ended[id], record.ToBytes()) { Lease = lease }];
+
+    /// <summary>Nothing of an open job stays. These are deletes only, so a full store takes them.</summary>
+    public static Operation[] Forget(JobKeys keys, string id) =>
+        [keys.Claim.Delete(id), keys.Open.Delete(id), keys.Payload.Delete(id), keys.Progress.Delete(id)];
 
     public static Operation[] Remove(JobKeys keys, string id) =>
         [keys.Ended.Delete(id), keys.Payload.Delete(id), keys.Progress.Delete(id)];

@@ -23,22 +23,31 @@ public sealed class LoomJobs : JobQueue
     /// <summary>Runs jobs until it is stopped, <see cref="JobWorkerOptions.Concurrency"/> at a time.</summary>
     /// <param name="handler">
     /// Does one job. If it returns, the job is completed. If it throws, the attempt has failed. Its token is cancelled
-    /// when the claim is lost or the worker stops. It must throw then, not return: that gives the job back.
+    /// when the claim is lost, or <see cref="JobWorkerOptions.DrainTimeout"/> after a stop. It must throw then, not return.
+    /// After a stop, any exception gives the job back, and the attempt does not count.
     /// </param>
     /// <param name="options">Concurrency, lease, retries and logging.</param>
     /// <param name="cancellationToken">Stops the worker. The task then ends without an error, when all handlers have.</param>
     /// <exception cref="LoomException">The member has stopped, or the user may not use the queue.</exception>
-    public async Task RunAsync(
+    public Task RunAsync(
         Func<JobClaim, CancellationToken, Task> handler,
         JobWorkerOptions? options = null,
         CancellationToken cancellationToken = default
+    ) => RunUntilAsync(handler, options, cancellationToken, CancellationToken.None);
+
+    /// <summary>For a host, which cannot wait for its handlers for ever.</summary>
+    internal async Task RunUntilAsync(
+        Func<JobClaim, CancellationToken, Task> handler,
+        JobWorkerOptions? options,
+        CancellationToken stop,
+        CancellationToken abandon
     )
     {
         ArgumentNullException.ThrowIfNull(handler);
         JobWorker worker = OpenWorker(options);
         await using (worker.ConfigureAwait(false))
         {
-            await new JobRunner(worker, handler).RunAsync(cancellationToken).ConfigureAwait(false);
+            await new JobRunner(worker, handler, abandon).RunAsync(stop).ConfigureAwait(false);
         }
     }
 

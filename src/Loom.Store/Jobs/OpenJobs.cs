@@ -1,7 +1,11 @@
 namespace Loom.Store.Jobs;
 
 /// <summary>One open job as a worker's replica knew it.</summary>
-internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision, long ModRevision);
+internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision, long ModRevision)
+{
+    /// <summary>A job whose worker has just died is not begun yet, so any worker may note that death.</summary>
+    public bool NeedsIdleWorker => Record.RunsAlone && Record.State != JobState.Running;
+}
 
 /// <summary>
 /// A queue's open jobs and their claims, in the order in which they should run. It mirrors keys of the store, so the
@@ -9,13 +13,16 @@ internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision,
 /// </summary>
 internal sealed class OpenJobs
 {
+    // A busy worker takes no other job for so long in each period, to become idle for a job that must run alone.
+    // Without an end, one long job would stop the whole queue.
+    private static readonly TimeSpan HoldBack = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan HoldBackPeriod = TimeSpan.FromMinutes(10);
+
     private readonly Dictionary<string, OpenJob> jobs = [];
     private readonly Dictionary<string, long> claims = [];
     private readonly SortedSet<OpenJob> due = new(Comparer<OpenJob>.Create(ByTurn));
+    private readonly SortedSet<OpenJob> dueAlone = new(Comparer<OpenJob>.Create(ByTurn));
     private readonly SortedSet<OpenJob> later = new(Comparer<OpenJob>.Create(ByTime));
-
-    /// <summary>When the next delayed job falls due.</summary>
-    public DateTimeOffset? NextDue => later.Min?.Record.DueAt;
 
     /// <summary>The create revision of a job's claim; 0: it has none.</summary>
     public long ClaimOf(string id) => claims.GetValueOrDefault(id);
@@ -54,12 +61,32 @@ internal sealed class OpenJobs
     /// <summary>Takes a job out of the line until it changes, or is offered again.</summary>
     /// <param name="now">The wall clock.</param>
     /// <param name="skip">Passes over so many jobs, but never to a lower priority.</param>
-    public OpenJob? Take(DateTimeOffset now, int skip)
+    /// <param name="isIdle">The worker may take a job that must run alone.</param>
+    /// <param name="next">When the result may change although no job does.</param>
+    public OpenJob? Take(DateTimeOffset now, int skip, bool isIdle, out DateTimeOffset? next)
     {
         while (later.Min is { } first && first.Record.DueAt <= now)
         {
             later.Remove(first);
-            due.Add(first);
+            DueOf(first).Add(first);
+        }
+
+        next = later.Min?.Record.DueAt;
+        if (dueAlone.Min is { } alone)
+        {
+            if (isIdle)
+            {
+                dueAlone.Remove(alone);
+                return alone;
+            }
+
+            long waited = Math.Abs((now - (alone.Record.DueAt ?? alone.Record.CreatedAt)).Ticks);
+            DateTimeOffset until = now + HoldBack - TimeSpan.FromTicks(waited % HoldBackPeriod.Ticks);
+            if (until > now)
+            {
+                next = next < until ? next : until;
+                return null;
+            }
         }
 
         if (due.Min is not { } chosen)
@@ -83,7 +110,7 @@ internal sealed class OpenJobs
         if (job is not null && ReferenceEquals(jobs.GetValueOrDefault(job.Id), job) && !claims.ContainsKey(job.Id))
         {
             Withdraw(job);
-            (job.Record.DueAt is null ? due : later).Add(job);
+            (job.Record.DueAt is null ? DueOf(job) : later).Add(job);
         }
     }
 
@@ -97,9 +124,11 @@ internal sealed class OpenJobs
             ? Nullable.Compare(x.Record.DueAt, y.Record.DueAt)
             : string.CompareOrdinal(x.Id, y.Id);
 
+    private SortedSet<OpenJob> DueOf(OpenJob job) => job.NeedsIdleWorker ? dueAlone : due;
+
     private void Withdraw(OpenJob? job)
     {
-        if (job is not null && !due.Remove(job) && job.Record.DueAt is not null)
+        if (job is not null && !DueOf(job).Remove(job) && job.Record.DueAt is not null)
         {
             later.Remove(job);
         }

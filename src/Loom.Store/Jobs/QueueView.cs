@@ -42,14 +42,12 @@ internal sealed class QueueView(ILoomStore store, JobQueue queue)
         }
     }
 
-    public OpenJob? Take(DateTimeOffset now, int skip, out DateTimeOffset? nextDue)
+    public OpenJob? Take(DateTimeOffset now, int skip, bool isIdle, out DateTimeOffset? nextDue)
     {
         Volatile.Read(ref failure)?.Throw();
         lock (gate)
         {
-            OpenJob? job = mirror.Jobs.Take(now, skip);
-            nextDue = mirror.Jobs.NextDue;
-            return job;
+            return mirror.Jobs.Take(now, skip, isIdle, out nextDue);
         }
     }
 

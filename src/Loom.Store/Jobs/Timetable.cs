@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Loom.Store.Backups;
 using static Loom.Store.Conditions;
 
 namespace Loom.Store.Jobs;
@@ -99,6 +98,6 @@ internal static class Timetable
             );
         }
 
-        return CronText.Parse(cron).GetNextOccurrence(after, found)?.ToUniversalTime();
+        return new ZonedCron(cron, found).After(after);
     }
 }

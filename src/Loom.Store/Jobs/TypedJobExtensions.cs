@@ -29,17 +29,17 @@ public static class TypedJobExtensions
         JobOptions? options = null
     ) => Checked(queue).Enqueue(transaction, LoomSerializer.Json(type).Write(payload), options);
 
-    /// <summary>Enqueues a job by itself, and returns its id.</summary>
+    /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static ValueTask<string> EnqueueAsync<T>(
+    public static ValueTask<EnqueueResult> EnqueueAsync<T>(
         this JobQueue queue,
         T payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
     ) => Checked(queue).EnqueueAsync(LoomSerializer.Json<T>().Write(payload), options, cancellationToken);
 
-    /// <summary>Enqueues a job by itself, and returns its id.</summary>
-    public static ValueTask<string> EnqueueAsync<T>(
+    /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
+    public static ValueTask<EnqueueResult> EnqueueAsync<T>(
         this JobQueue queue,
         T payload,
         JsonTypeInfo<T> type,

@@ -161,6 +161,15 @@ internal static class Faults
             )
         );
 
+    public static LoomException NoRoomForJobs(long bytes, long quota) =>
+        new(
+            LoomErrorCode.NoSpace,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"LOOM1023: The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
+            )
+        );
+
     public static LoomException NoDisk(string why) =>
         new(
             LoomErrorCode.NoSpace,

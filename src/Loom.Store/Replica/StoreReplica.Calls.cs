@@ -26,6 +26,9 @@ internal sealed partial class StoreReplica
     /// <summary>How many operations this member accepts in a transaction.</summary>
     public OperationLimits Operations => OperationLimits.Of(Options.MaxTransactionOperations);
 
+    /// <summary>The part of the quota that no enqueue may take, because a job needs space to run and end (J5).</summary>
+    private long JobReserveBytes => Math.Max(0, duties.QuotaBytes / 5);
+
     /// <summary>The token with this digest, which is used now; null: there is none, or its time is over.</summary>
     public KnownToken? UseToken(ReadOnlyMemory<byte> digest) =>
         Machine.Tokens.Use(
@@ -62,21 +65,24 @@ internal sealed partial class StoreReplica
         }
 
         long cost = SpaceCost.Of(command);
-        return (cost == 0 || HasSpace(cost)) && AlarmRule.Stops(Machine.Current.Alarms, command) == 0
+        long reserve =
+            command is TransactionCommand { Transaction: var own } && JobKeyForm.AddsBacklog(own) ? JobReserveBytes : 0;
+        return (cost == 0 || HasSpace(cost + reserve)) && AlarmRule.Stops(Machine.Current.Alarms, command) == 0
             ? ProposeCheckedAsync(command, cancellationToken)
-            : ProposeIfAdmittedAsync(command, cost, cancellationToken);
+            : ProposeIfAdmittedAsync(command, cost, reserve, cancellationToken);
     }
 
     /// <summary>There is no space, or an alarm: that may end, and else the caller is told.</summary>
     private async ValueTask<ProposalResult> ProposeIfAdmittedAsync(
         Command command,
         long cost,
+        long reserve,
         CancellationToken cancellationToken
     )
     {
         if (cost > 0)
         {
-            await RequireSpaceAsync(cost).ConfigureAwait(false);
+            await RequireSpaceAsync(cost, reserve).ConfigureAwait(false);
         }
 
         if (AlarmRule.Stops(Machine.Current.Alarms, command) != 0)
@@ -170,15 +176,21 @@ internal sealed partial class StoreReplica
     /// Before the log gets longer by a put (S6): the disks, then the quota. An alarm stops it in apply all the same,
     /// wherever it was proposed (T4).
     /// </summary>
-    private async ValueTask RequireSpaceAsync(long cost)
+    private async ValueTask RequireSpaceAsync(long cost, long reserve)
     {
         if (duties.Refusal is { } refusal)
         {
             throw Faults.NoDisk(refusal);
         }
 
-        if (!duties.FitsQuota(cost) && !await duties.MakeRoomAsync(cost).ConfigureAwait(false))
+        if (!duties.FitsQuota(cost + reserve) && !await duties.MakeRoomAsync(cost + reserve).ConfigureAwait(false))
         {
+            // An alarm would stop the workers too.
+            if (reserve > 0)
+            {
+                throw Faults.NoRoomForJobs(Machine.Current.Sizes.InUseBytes, duties.QuotaBytes);
+            }
+
             await duties.RaiseQuotaAlarmAsync().ConfigureAwait(false);
             throw Faults.QuotaReached(Machine.Current.Sizes.InUseBytes, cost, duties.QuotaBytes);
         }

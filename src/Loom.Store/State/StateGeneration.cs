@@ -77,6 +77,13 @@ internal sealed class StateGeneration(IKeyIndex index, IRecordStore records, Mac
     /// <summary>Records that compaction has not dropped: the newest of each key, older ones, and deletions.</summary>
     public long Versions => Volatile.Read(ref recordsHeld);
 
+    /// <summary>About the bytes that short-lived keys have left in the history (<see cref="TransientHistory"/>).</summary>
+    public long TransientHistoryBytes
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>Known to be wrong (S5): neither read nor handed out.</summary>
     public bool IsCondemned => condemned;
 

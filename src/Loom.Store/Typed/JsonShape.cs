@@ -67,7 +67,10 @@ internal sealed class JsonShape
     /// <exception cref="NotSupportedException">A part of the value would be lost. The message names it.</exception>
     public static void Require<T>(JsonTypeInfo<T> type, T value)
     {
-        JsonShape shape = Checked.GetValue(type, static root => new JsonShape(root, []));
+        JsonShape shape = Checked.GetValue(type, static root => new JsonShape(
+            Nullable.GetUnderlyingType(root.Type) is null ? root : InfoOf(root.Type, root),
+            []
+        ));
         if (shape.varies)
         {
             // The serializer has refused a cycle already, unless it handles references.
@@ -97,7 +100,7 @@ internal sealed class JsonShape
     private static void RequireReadable(JsonTypeInfo type)
     {
         // No value has an abstract type. Each is checked as the derived type that it has.
-        if (type.Type.IsAbstract || Nullable.GetUnderlyingType(type.Type) is not null)
+        if (type.Type.IsAbstract)
         {
             return;
         }

@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Hosting;
 using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
@@ -20,7 +21,7 @@ internal sealed class JobAnswerTests
         LoomJobs jobs = new(store, "q");
         await using JobWorker worker = jobs.OpenWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        string id = await jobs.EnqueueAsync(B("p"));
+        string id = (await jobs.EnqueueAsync(B("p"))).Id;
         node.Deduplicates = deduplicated;
         node.LostAnswer = deduplicated ? null : Once();
         await using JobClaim job = await worker.NextAsync();
@@ -57,7 +58,7 @@ internal sealed class JobAnswerTests
         LoomJobs jobs = new(store, "q");
         await using JobWorker worker = jobs.OpenWorker(Patient);
         await worker.NothingIsDueAsync(jobs);
-        string id = await jobs.EnqueueAsync(default);
+        string id = (await jobs.EnqueueAsync(default)).Id;
         await using JobClaim job = await worker.NextAsync();
         await jobs.CancelAsync(id);
         node.LostAnswer = Once();
@@ -85,8 +86,8 @@ internal sealed class JobAnswerTests
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomJobs jobs = new(store, "q");
         await using JobWorker worker = jobs.OpenWorker(Patient);
-        string first = await jobs.EnqueueAsync(default);
-        string second = await jobs.EnqueueAsync(default);
+        string first = (await jobs.EnqueueAsync(default)).Id;
+        string second = (await jobs.EnqueueAsync(default)).Id;
         JobClaim given = await worker.NextAsync();
         await using JobClaim kept = await worker.NextAsync();
         await store.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId.Value);
@@ -107,7 +108,7 @@ internal sealed class JobAnswerTests
         await using JobWorker worker = jobs.OpenWorker(Patient);
         await jobs.EnqueueAsync(default);
         await using JobClaim other = await worker.NextAsync();
-        string id = await jobs.EnqueueAsync(default);
+        string id = (await jobs.EnqueueAsync(default)).Id;
         Func<bool, RaftException?> refuse = _ => new RaftException(RaftErrorCode.Stopped, "refused");
         Task<JobClaim>? waiting = null;
         if (atTheClaim)
@@ -145,7 +146,7 @@ internal sealed class JobAnswerTests
         FailingOnce logs = new();
         using JobWorkerService<JobSampleTests.Exporter> service = new(
             new LoomJobs(store, "q"),
-            null!,
+            new ServiceCollection().BuildServiceProvider(),
             new JobWorkerOptions { LoggerFactory = logs }
         );
         await service.StartAsync(default);

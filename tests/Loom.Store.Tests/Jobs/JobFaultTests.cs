@@ -110,7 +110,11 @@ internal sealed class JobFaultTests
             await Task.WhenAll(all.Select(worker => worker.Process.ResumeAsync()));
             permits.Release(1_000_000);
             LoomStore store = cluster[cluster.Datacenters[0]];
-            foreach (string id in Ids)
+            LoomJobs jobs = new(store, "q");
+            foreach (
+                string id in Ids.Except(await jobs.IdsAsync(JobState.Cancelled))
+                    .Except(await jobs.IdsAsync(JobState.Dead))
+            )
             {
                 // The first enqueue may have failed. If it has not, this one must change nothing.
                 await EnqueueAsync(store, id);
@@ -120,7 +124,16 @@ internal sealed class JobFaultTests
                 async () =>
                 {
                     await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
-                    return store.Range(new(KeyRange.Prefix("loom/jobs/q/live/"))).Pairs.Count == 0;
+                    bool isEmpty = store.Range(new(KeyRange.Prefix("loom/jobs/q/live/"))).Pairs.Count == 0;
+                    List<JobInfo> dead = await jobs.AllAsync(JobState.Dead);
+                    foreach (JobInfo job in dead)
+                    {
+                        // Only four deaths in a row put a job aside here. It goes on from its progress.
+                        Assert.That(job.Takeovers, Is.AtLeast(3), job.Error);
+                        await jobs.RetryAsync(job.Id);
+                    }
+
+                    return isEmpty && dead.Count == 0;
                 },
                 "all jobs have ended"
             );
@@ -146,7 +159,7 @@ internal sealed class JobFaultTests
             catch (Exception fault) when (worker.IsKilled && fault is LoomException or ObjectDisposedException) { }
         }
 
-        private static Task<string> EnqueueAsync(ILoomStore store, string id) =>
+        private static Task<EnqueueResult> EnqueueAsync(ILoomStore store, string id) =>
             new LoomJobs(store, "q").EnqueueAsync(default, new() { Key = id, MaxAttempts = int.MaxValue }).AsTask();
 
         private async Task ActAsync(string name, Worker worker)
@@ -215,6 +228,7 @@ internal sealed class JobFaultTests
                 Concurrency = 2,
                 MaxRetryDelay = TimeSpan.FromSeconds(1),
                 KeepDone = TimeSpan.FromDays(365),
+                DrainTimeout = TimeSpan.Zero,
             };
             Task running = new LoomJobs(process.Store, "q").RunAsync(HandleAsync, options, stop.Token);
             all.Add(workers[name] = new Worker(name, process, stop, running));

@@ -89,7 +89,7 @@ internal sealed class JobQueueTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         await using JobWorker worker = jobs.OpenWorker(new() { MaxRetryDelay = TimeSpan.FromSeconds(3) });
-        string id = await jobs.EnqueueAsync(B("p"), new() { MaxAttempts = 4 });
+        string id = (await jobs.EnqueueAsync(B("p"), new() { MaxAttempts = 4 })).Id;
         foreach (int seconds in (int[])[1, 2, 3])
         {
             await (await worker.NextAsync()).FailAsync("no");
@@ -124,7 +124,7 @@ internal sealed class JobQueueTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         await using JobWorker worker = jobs.OpenWorker();
-        string id = await jobs.EnqueueAsync(default);
+        string id = (await jobs.EnqueueAsync(default)).Id;
         await using JobClaim job = await worker.NextAsync();
         Assert.That(await jobs.CancelAsync(id));
         await CancelledAsync(job.Lost);
@@ -144,7 +144,7 @@ internal sealed class JobQueueTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         await using JobWorker worker = jobs.OpenWorker();
-        string id = await jobs.EnqueueAsync(default);
+        string id = (await jobs.EnqueueAsync(default)).Id;
         await using JobClaim job = await worker.NextAsync();
         Assert.That((await job.HeartbeatAsync(B("1"), t => t.When(Exists("a")))).Succeeded, Is.False);
         Assert.That((await job.CompleteAsync(t => t.When(Exists("a")))).Succeeded, Is.False);

@@ -32,7 +32,7 @@ internal sealed class JobTakeoverTests
         LoomJobs jobs = new(test.Store, "q");
         LoomTestProcess sleeper = test.StartProcess();
         await using JobWorker old = new LoomJobs(sleeper.Store, "q").OpenWorker();
-        string id = await jobs.EnqueueAsync(B("p"));
+        string id = (await jobs.EnqueueAsync(B("p"))).Id;
         await using JobClaim stale = await old.NextAsync();
         await stale.HeartbeatAsync(B("step 2"));
         sleeper.Pause();
@@ -62,7 +62,7 @@ internal sealed class JobTakeoverTests
     {
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
-        string id = await jobs.EnqueueAsync(default, new() { MaxAttempts = 2 });
+        string id = (await jobs.EnqueueAsync(default, new() { MaxAttempts = 2 })).Id;
         for (int i = 0; i < 2; i++)
         {
             LoomTestProcess victim = test.StartProcess();
@@ -95,7 +95,8 @@ internal sealed class JobTakeoverTests
                     "ignores" => job.CompleteAsync(t => t.When(Conditions.Exists("a")), token).AsTask(),
                     _ => Task.Delay(Timeout.Infinite, token),
                 },
-            cancellationToken: stop.Token
+            new() { DrainTimeout = TimeSpan.Zero },
+            stop.Token
         );
         foreach (string key in (string[])["returns", "throws", "times out", "ignores", "waits"])
         {
@@ -125,7 +126,7 @@ internal sealed class JobTakeoverTests
         Assert.That(async () => await waiting, Throws.TypeOf<ObjectDisposedException>());
 
         Task running = jobs.RunAsync((_, _) => Task.CompletedTask);
-        await jobs.UntilAsync(await jobs.EnqueueAsync(default), JobState.Done);
+        await jobs.UntilAsync((await jobs.EnqueueAsync(default)).Id, JobState.Done);
         await test.DisposeAsync();
         Assert.That(
             async () => await running.WaitAsync(Limit),

@@ -16,15 +16,18 @@ internal static class JobTesting
 
     public static async Task<JobInfo> InfoAsync(this JobQueue jobs, string id) => (await jobs.GetAsync(id))!.Info;
 
-    public static async Task<string[]> IdsAsync(this JobQueue jobs, JobState? state = null)
+    public static async Task<string[]> IdsAsync(this JobQueue jobs, JobState? state = null) =>
+        [.. (await jobs.AllAsync(state)).Select(job => job.Id)];
+
+    public static async Task<List<JobInfo>> AllAsync(this JobQueue jobs, JobState? state = null)
     {
-        List<string> ids = [];
+        List<JobInfo> all = [];
         await foreach (JobInfo job in jobs.ListAsync(state))
         {
-            ids.Add(job.Id);
+            all.Add(job);
         }
 
-        return [.. ids];
+        return all;
     }
 
     public static Task UntilAsync(this JobQueue jobs, string id, JobState state) =>
@@ -51,7 +54,7 @@ internal static class JobTesting
     /// </summary>
     public static async Task NothingIsDueAsync(this JobWorker worker, JobQueue jobs)
     {
-        string last = await jobs.EnqueueAsync(default, new JobOptions { Priority = int.MinValue });
+        string last = (await jobs.EnqueueAsync(default, new JobOptions { Priority = int.MinValue })).Id;
         await using JobClaim next = await worker.NextAsync();
         Assert.That(next.Id, Is.EqualTo(last), "no other job is due");
         await next.CompleteAsync();

@@ -77,7 +77,7 @@ internal sealed class LoomTestClusterTests
         await using LoomTestCluster cluster = new();
         using CancellationTokenSource patience = new(Texts.Patience);
         LoomJobs jobs = new(cluster["west"], "mail");
-        string id = await jobs.EnqueueAsync("letter"u8.ToArray());
+        string id = (await jobs.EnqueueAsync("letter"u8.ToArray())).Id;
         await using JobWorker east = new LoomJobs(cluster["east"], "mail").OpenWorker();
         await using JobClaim first = await east.ClaimAsync(patience.Token);
         await using JobWorker west = jobs.OpenWorker();

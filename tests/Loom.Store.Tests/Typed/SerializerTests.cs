@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using MessagePack;
 using NUnit.Framework;
@@ -57,6 +59,7 @@ public sealed partial class SerializerTests
     {
         RequireRefusal(LoomSerializer.Json<Dictionary<string, Basket>>(), new() { ["a"] = new() }, "Basket.Lines");
         RequireRefusal(LoomSerializer.MessagePack<Basket[]>(), [new()], "Basket.Lines");
+        RequireRefusal(LoomSerializer.Json<(Basket, int)?>(), (new(), 1), "Basket.Lines");
         RequireRefusal(LoomSerializer.Json<Stack<int>>(), new([1, 2]), "reverse");
         RequireRefusal(LoomSerializer.Json<TwoWays>(), new(1), "constructor");
         RequireRefusal(LoomSerializer.Json(Context.Default.Pair), new((1, 2)), "Item1");
@@ -107,6 +110,36 @@ public sealed partial class SerializerTests
         Assert.That(LoomSerializer.MessagePack<Numbered>().Deserialize(numbered), Is.EqualTo(new Numbered("a")));
         Task3 zeros = new("a", 0, Stage.New) { Limit = 0 };
         Assert.That(RoundTrip(LoomSerializer.MessagePack<Task3>(), zeros), Is.EqualTo(zeros));
+    }
+
+    [Test]
+    public void Ordinary_types_are_not_refused()
+    {
+        var value = new
+        {
+            Pairs = new Dictionary<Stage, KeyValuePair<string, Shape?>> { [Stage.Paid] = new("a", null) },
+            Tuples = ImmutableArray.Create(Tuple.Create(1, (DateOnly?)DateOnly.MinValue, new Uri("http://a/"))),
+            Sets = (IReadOnlyList<HashSet<Guid>>)
+                [
+                    [Guid.Empty],
+                ],
+            Task = new Task3("a"),
+            Any = (object)new Circle("c", 2),
+            Node = JsonNode.Parse("{}"),
+            At = (Revision?)new Revision(7),
+        };
+        static void RequireSameBytes<T>(T written) =>
+            Assert.That(
+                LoomSerializer.Json<T>().Serialize(RoundTrip(LoomSerializer.Json<T>(), written)),
+                Is.EqualTo(LoomSerializer.Json<T>().Serialize(written))
+            );
+
+        RequireSameBytes(value);
+        (int, Dictionary<string, DateTimeOffset?>) packed = (1, new() { ["a"] = DateTimeOffset.UnixEpoch });
+        Assert.That(
+            RoundTrip(LoomSerializer.MessagePack<(int, Dictionary<string, DateTimeOffset?>)>(), packed),
+            Is.EqualTo(packed)
+        );
     }
 
     private static T RoundTrip<T>(ILoomSerializer<T> serializer, T value) =>

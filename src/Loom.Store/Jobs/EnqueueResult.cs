@@ -1,0 +1,11 @@
+namespace Loom.Store;
+
+/// <summary>What an enqueue has done.</summary>
+public sealed record EnqueueResult
+{
+    /// <summary>The job's id: <see cref="JobOptions.Key"/>, or a new one.</summary>
+    public required string Id { get; init; }
+
+    /// <summary>False, and nothing changed: a job with this key waits, runs or is done.</summary>
+    public required bool WasAdded { get; init; }
+}

@@ -1,0 +1,76 @@
+using Loom.Testing;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>A full store empties by itself. The clock stands still, so no history is old enough to be dropped for its age.</summary>
+internal sealed class JobQuotaTests
+{
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_backlog_at_the_quota_drains([Values(200, 4000)] int payloadBytes)
+    {
+        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        LoomJobs jobs = new(test.Store, "q");
+        LoomJobs next = new(test.Store, "next");
+        int count = await FillAsync(async i => await jobs.EnqueueAsync(new byte[payloadBytes], new() { Key = $"{i}" }));
+
+        Assert.That(await jobs.CancelAsync("1"));
+        await test.Store.PutAsync("other data", 1);
+        await using JobWorker worker = jobs.OpenWorker();
+        for (int done = 1; done < count; done++)
+        {
+            await using JobClaim job = await worker.NextAsync();
+            await (
+                done == 1 ? job.CompleteAsync(t => next.Enqueue(t, job.Payload)).AsTask() : job.CompleteAsync().AsTask()
+            );
+        }
+
+        Assert.That(await jobs.IdsAsync(JobState.Done), Has.Length.EqualTo(count - 1));
+        await jobs.EnqueueAsync(new byte[payloadBytes]);
+    }
+
+    [Test]
+    public async Task A_job_can_be_cancelled_while_the_store_refuses_all_puts()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(B("payload"), new() { Key = "k" });
+        await test.Store.RaiseAlarmAsync(AlarmKind.NoSpace, 1);
+
+        Assert.That(await jobs.CancelAsync("k"));
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task Entries_that_have_ended_make_room_at_once([Values] bool wasRefused)
+    {
+        await using LoomTestStore test = new(new LoomOptions { QuotaBytes = 300_000 });
+        async Task SetAsync(int i) =>
+            await test.Store.PutAsync($"cache/{i}", new byte[10_000], TimeSpan.FromSeconds(5));
+        await (wasRefused ? FillAsync(SetAsync) : Task.WhenAll(Enumerable.Range(0, 26).Select(SetAsync)));
+        await test.AdvanceAsync(TimeSpan.FromSeconds(10));
+
+        // The duties look by the real clock, and take the alarm back.
+        await UntilAsync(() => Task.FromResult(test.Store.Status.Alarms.Count == 0), "the alarm has ended");
+        await test.Store.PutAsync("data", new byte[100_000]);
+    }
+
+    /// <summary>Returns how many writes the store took before it refused one for space.</summary>
+    private static async Task<int> FillAsync(Func<int, Task> write)
+    {
+        for (int count = 0; ; count++)
+        {
+            try
+            {
+                await write(count);
+            }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.NoSpace)
+            {
+                return count;
+            }
+        }
+    }
+}

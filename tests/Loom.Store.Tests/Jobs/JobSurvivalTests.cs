@@ -1,0 +1,240 @@
+using System.Collections.Concurrent;
+using Loom.Testing;
+using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>No job is lost to its key, to a planned stop, or to a job beside it that kills the process.</summary>
+internal sealed class JobSurvivalTests
+{
+    private static readonly TimeSpan LeaseEnds = TimeSpan.FromSeconds(15);
+
+    [Test]
+    public async Task The_key_of_a_dead_or_cancelled_job_takes_a_new_job(
+        [Values] bool dies,
+        [Values] bool isInTransaction
+    )
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        JobOptions keyed = new() { Key = "k" };
+        await using JobWorker worker = jobs.OpenWorker();
+        await jobs.EnqueueAsync(B("old"), keyed);
+        await using JobClaim old = await worker.NextAsync();
+        await old.HeartbeatAsync(B("half"));
+        await (dies ? old.FailAsync("no", retry: false).AsTask() : jobs.CancelAsync("k").AsTask());
+
+        await (
+            isInTransaction
+                ? test.Store.CommitAsync(t => jobs.Enqueue(t, default, keyed)).AsTask()
+                : (Task)jobs.EnqueueAsync(default, keyed).AsTask()
+        );
+
+        Assert.That(await jobs.IdsAsync(), Is.EqualTo(await jobs.IdsAsync(JobState.Waiting)).And.Length.EqualTo(1));
+        await using JobClaim job = await worker.NextAsync();
+        Assert.That((job.Payload.Length, job.Progress.Length, job.Info.Attempts), Is.EqualTo((0, 0, 1)));
+        Assert.That(async () => await old.Fenced.PutAsync("late", 1), Throws.TypeOf<FenceLostException>());
+    }
+
+    [Test]
+    public async Task An_enqueue_says_whether_it_has_added_a_job([Values] bool deduplicates)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Deduplicates = deduplicates;
+        LoomJobs jobs = new(store, "q");
+        JobOptions keyed = new() { Key = "k" };
+        EnqueueResult first = await jobs.EnqueueAsync(1, keyed);
+        EnqueueResult second = await jobs.EnqueueAsync(2, keyed);
+        Assert.That((first.Id, first.WasAdded, second.Id, second.WasAdded), Is.EqualTo(("k", true, "k", false)));
+    }
+
+    [Test]
+    public async Task A_stop_lets_a_handler_finish_and_begins_no_other_job()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        using CancellationTokenSource stop = new();
+        await jobs.EnqueueAsync(default, new() { Key = "first" });
+        await jobs.EnqueueAsync(default, new() { Key = "second" });
+        await jobs.RunAsync(
+                async (_, token) =>
+                {
+                    await stop.CancelAsync();
+                    await Task.Delay(20, token);
+                },
+                new() { Concurrency = 1, DrainTimeout = Limit },
+                stop.Token
+            )
+            .WaitAsync(Limit);
+
+        Assert.That((await jobs.InfoAsync("first")).State, Is.EqualTo(JobState.Done));
+        Assert.That((await jobs.InfoAsync("second")).Attempts, Is.Zero);
+    }
+
+    /// <summary>A client library wraps the cancellation; another service has stopped first; the handler never ends.</summary>
+    [Test]
+    public async Task No_attempt_counts_once_the_host_stops([Values("wraps", "fails early", "hangs")] string way)
+    {
+        await using LoomTestStore test = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddLoom(_ => { }).AddJobWorker<Stubborn>("q", options => options.DrainTimeout = TimeSpan.Zero);
+        builder.Services.UseLoomTestStore(test);
+        TaskCompletionSource began = new();
+        builder.Services.AddSingleton(began);
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(default, new() { Key = way, MaxAttempts = 1 });
+        await began.Task.WaitAsync(Limit);
+
+        if (way == "fails early")
+        {
+            host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+            await UntilAsync(
+                async () => (await jobs.InfoAsync(way)).State != JobState.Running,
+                "the handler has ended"
+            );
+        }
+
+        using CancellationTokenSource shutdown = new(way == "hangs" ? TimeSpan.FromMilliseconds(200) : Limit);
+        await host.StopAsync(shutdown.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        JobInfo job = await jobs.InfoAsync(way);
+        Assert.That((job.State, job.Attempts), Is.EqualTo((JobState.Waiting, 0)));
+    }
+
+    /// <summary>A supervisor starts a new process after each death. Neighbours end only in a process without the killer.</summary>
+    [Test]
+    public async Task A_job_that_kills_its_process_waits_runs_alone_and_is_put_aside_without_its_neighbours()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        for (int i = 0; i < 6; i++)
+        {
+            await jobs.EnqueueAsync(default, new() { Key = i == 2 ? "killer" : $"{i}" });
+        }
+
+        List<int> victims = [];
+        while ((await jobs.IdsAsync(JobState.Dead)).Length == 0)
+        {
+            LoomTestProcess process = test.StartProcess();
+            using CancellationTokenSource stop = new();
+            ConcurrentDictionary<string, bool> running = [];
+            async Task HandleAsync(JobClaim job, CancellationToken token)
+            {
+                running[job.Id] = true;
+                await Task.Delay(job.Id == "killer" || victims.Count < 2 ? Timeout.Infinite : 5, token);
+                running.Remove(job.Id, out _);
+            }
+
+            Task worker = new LoomJobs(process.Store, "q").RunAsync(
+                HandleAsync,
+                new() { DrainTimeout = TimeSpan.Zero },
+                stop.Token
+            );
+            if (victims.Count >= 2 && (await jobs.InfoAsync("killer")).Attempts < 4)
+            {
+                await UntilAsync(
+                    async () => (await jobs.InfoAsync("killer")).DueAt is not null || running.ContainsKey("killer"),
+                    "a takeover"
+                );
+                TimeSpan? pause = (await jobs.InfoAsync("killer")).DueAt - test.Time.GetUtcNow();
+                Assert.That(pause, Is.EqualTo(TimeSpan.FromSeconds(30)), "from the second takeover on, the job waits");
+                await UntilAsync(
+                    async () => (await jobs.AllAsync()).All(job => job.Takeovers >= 2),
+                    "the neighbours wait too"
+                );
+                await test.AdvanceAsync(pause.Value);
+            }
+
+            await UntilAsync(
+                async () =>
+                    (running.ContainsKey("killer") && (victims.Count >= 2 || running.Count == 6))
+                    || (await jobs.IdsAsync(JobState.Dead)).Length > 0,
+                "the killer runs or is dead"
+            );
+            if (running.ContainsKey("killer"))
+            {
+                await Task.Delay(20);
+                victims.Add((await jobs.IdsAsync(JobState.Running)).Length);
+                process.Kill();
+            }
+            else
+            {
+                await UntilAsync(
+                    async () => (await jobs.IdsAsync(JobState.Done)).Length == 5,
+                    "the neighbours are done"
+                );
+            }
+
+            await stop.CancelAsync();
+            await worker.WaitAsync(Limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await test.AdvanceAsync(LeaseEnds);
+        }
+
+        Assert.That(victims, Is.EqualTo(new[] { 6, 6, 1, 1 }));
+        Assert.That(await jobs.IdsAsync(JobState.Dead), Is.EqualTo(new[] { "killer" }));
+    }
+
+    /// <summary>The worker has a job that never ends, so it never becomes idle.</summary>
+    [Test]
+    public async Task A_job_that_must_run_alone_holds_the_others_back_for_a_minute_only()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(default, new() { Key = "suspect" });
+        for (int death = 0; death < 2; death++)
+        {
+            LoomTestProcess victim = test.StartProcess();
+            await using JobWorker doomed = new LoomJobs(victim.Store, "q").OpenWorker();
+            await doomed.NextAsync();
+            victim.Kill();
+            await test.AdvanceAsync(LeaseEnds);
+        }
+
+        using CancellationTokenSource stop = new();
+        TaskCompletionSource released = new();
+        await jobs.EnqueueAsync(default, new() { Key = "long" });
+        Task running = jobs.RunAsync(
+            (job, _) => job.Id == "long" ? released.Task : Task.CompletedTask,
+            null,
+            stop.Token
+        );
+        await jobs.UntilAsync("long", JobState.Running);
+        await UntilAsync(
+            async () => (await jobs.InfoAsync("suspect")) is { DueAt: not null } or { Attempts: 3 },
+            "a takeover"
+        );
+        await test.AdvanceAsync(TimeSpan.FromSeconds(31));
+        await jobs.EnqueueAsync(default, new() { Key = "short" });
+        await Task.Delay(50);
+        Assert.That((await jobs.InfoAsync("short")).Attempts, Is.Zero, "the worker tries to become idle");
+
+        await test.AdvanceAsync(TimeSpan.FromMinutes(1));
+        await jobs.UntilAsync("short", JobState.Done);
+        Assert.That((await jobs.InfoAsync("suspect")).Attempts, Is.EqualTo(2));
+        released.SetResult();
+        await jobs.UntilAsync("suspect", JobState.Done);
+        await stop.CancelAsync();
+        await running.WaitAsync(Limit);
+    }
+
+    internal sealed class Stubborn(IHostApplicationLifetime host, TaskCompletionSource began) : IJobHandler
+    {
+        public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
+        {
+            began.TrySetResult();
+            CancellationToken token = job.Id switch
+            {
+                "wraps" => cancellationToken,
+                "fails early" => host.ApplicationStopping,
+                _ => CancellationToken.None,
+            };
+            await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new IOException("The request was aborted.");
+        }
+    }
+}
