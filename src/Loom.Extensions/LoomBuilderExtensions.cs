@@ -1,5 +1,6 @@
 using Loom.Extensions;
 using Loom.Extensions.Caching;
+using Loom.Shared;
 using Loom.Store;
 using Medallion.Threading;
 using Microsoft.Extensions.Caching.Distributed;
@@ -31,6 +32,7 @@ public static class LoomBuilderExtensions
         Action<LoomCacheOptions>? configure = null
     )
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         IServiceCollection services = builder.Services;
@@ -76,6 +78,7 @@ public static class LoomBuilderExtensions
         Action<LoomLockOptions>? configure = null
     )
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         builder.Services.AddSingleton(provider =>

@@ -1,6 +1,7 @@
 using Loom.Orleans;
 using Loom.Orleans.Membership;
 using Loom.Orleans.Storage;
+using Loom.Shared;
 using Loom.Store;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -74,6 +75,7 @@ public static class LoomOrleansExtensions
         Action<LoomGrainStorageOptions>? configure = null
     )
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
         IServiceCollection services = builder.Services;
@@ -105,6 +107,7 @@ public static class LoomOrleansExtensions
 
     private static void AddTable(IServiceCollection services, Action<LoomClusteringOptions>? configure)
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         services
             .AddOptions<LoomClusteringOptions>()
             .Configure(options => configure?.Invoke(options))

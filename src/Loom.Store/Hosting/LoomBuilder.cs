@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using Loom.Shared;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -41,6 +42,7 @@ public sealed class LoomBuilder
     >(string name, Action<LeaderServiceOptions>? configure = null)
         where T : class, ILeaderService
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         ArgumentException.ThrowIfNullOrEmpty(name);
         LeaderServiceOptions options = new();
         configure?.Invoke(options);
@@ -71,6 +73,7 @@ public sealed class LoomBuilder
     )
         where T : class, IJobHandler
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         Jobs.JobKeys.CheckName(queue, nameof(queue));
         JobWorkerOptions options = new();
         configure?.Invoke(options);

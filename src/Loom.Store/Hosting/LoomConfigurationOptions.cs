@@ -1,3 +1,5 @@
+using Loom.Shared;
+
 namespace Loom.Store;
 
 /// <summary>
@@ -46,6 +48,7 @@ public sealed class LoomConfigurationOptions
 
     internal static LoomConfigurationOptions Create(string prefix, Action<LoomConfigurationOptions>? configure)
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(prefix);
         LoomConfigurationOptions options = new(prefix);
         configure?.Invoke(options);

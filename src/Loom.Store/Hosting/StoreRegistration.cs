@@ -1,3 +1,4 @@
+using Loom.Shared;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -18,6 +19,7 @@ internal static class StoreRegistration
 
     public static LoomBuilder Add(IServiceCollection services, string? name, Action<LoomOptions>? configure)
     {
+        ConfigureCallback.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(services);
         string key = KeyOf(name);
         if (!services.Any(service => service.ServiceType == typeof(StoreStart) && key.Equals(service.ServiceKey)))

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Text;
 using Loom.Testing;
 using Loom.TestSupport;
+using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;
 using static Loom.Store.Tests.Typed.Shop;
 
@@ -55,6 +56,17 @@ internal sealed class CommitFunctionTests
         Assert.That(
             Taking(typeof(Action<TransactionBuilder>)),
             Is.Not.Empty.And.EquivalentTo(Taking(typeof(Func<TransactionBuilder, Task>)))
+        );
+    }
+
+    [Test]
+    public void An_async_callback_for_options_is_refused()
+    {
+        ServiceCollection services = new();
+        Assert.That(() => services.AddLoom(async _ => await Task.Yield()), Throws.ArgumentException);
+        Assert.That(
+            () => services.AddLoom().AddJobWorker<IJobHandler>("q", async _ => await Task.Yield()),
+            Throws.ArgumentException.With.Message.Contains("async")
         );
     }
 
