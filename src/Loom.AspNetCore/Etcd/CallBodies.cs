@@ -48,7 +48,7 @@ internal sealed class CallBodies(RequestRoom room, EtcdLimits limits)
             return next(context);
         }
 
-        MeasuredRequests requests = new(context.Request.BodyReader, shape, room, limits.BodyPatience);
+        MeasuredRequests requests = new(context.Request.BodyReader, shape, room.Of(context), limits.BodyPatience);
         context.Features.Set<IRequestBodyPipeFeature>(requests);
         PacedAnswer answer = new(
             context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),

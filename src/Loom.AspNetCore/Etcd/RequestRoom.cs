@@ -1,5 +1,3 @@
-using Loom.Shared;
-
 namespace Loom.Server.Etcd;
 
 /// <summary>
@@ -9,7 +7,8 @@ namespace Loom.Server.Etcd;
 /// <param name="maxJsonBytes">Bytes of one request's text as JSON. gRPC has a limit of its own for a message.</param>
 /// <param name="maxParts">Parts of one request: fields of protobuf, or values of JSON.</param>
 /// <param name="room">For all requests that are being read.</param>
-internal sealed class RequestRoom(int maxJsonBytes, int maxParts, ByteRoom room)
+/// <param name="connection">Whose requests these are.</param>
+internal sealed class RequestRoom(int maxJsonBytes, int maxParts, ByteRoom room, string connection = "")
 {
     /// <summary>A message of so many bytes is small, whatever is in it: a part has at least two.</summary>
     public const int SmallBytes = ByteRoom.FreeBytes / (1 + (BytesPerPart / 2));
@@ -47,10 +46,13 @@ internal sealed class RequestRoom(int maxJsonBytes, int maxParts, ByteRoom room)
     /// <summary>The same room, with other limits for one request.</summary>
     public RequestRoom With(int jsonBytes, int parts) => new(jsonBytes, parts, room);
 
-    /// <summary>Makes what a request holds fit its cost as it grows. False: there is no room.</summary>
-    public bool TryGrow(ref long held, long bytes, int parts) => room.TryGrow(ref held, Cost(bytes, parts));
+    /// <summary>The same room for one call, which counts towards the share of its connection.</summary>
+    public RequestRoom Of(HttpContext call) => new(maxJsonBytes, maxParts, room, call.Connection.Id ?? "");
 
-    public void Give(ref long held) => room.Give(ref held);
+    /// <summary>Makes what a request holds fit its cost as it grows. False: there is no room.</summary>
+    public bool TryGrow(ref long held, long bytes, int parts) => room.TryGrow(connection, ref held, Cost(bytes, parts));
+
+    public void Give(ref long held) => room.Give(connection, ref held);
 
     private static long Cost(long bytes, int parts) => bytes + ((long)parts * BytesPerPart);
 }

@@ -13,10 +13,9 @@ internal sealed class ResponseBudget(long bytes, long share)
 
     private readonly Lock gate = new();
     private readonly LinkedList<Lease> waiting = [];
-    private readonly Dictionary<string, long> byConnection = [];
-    private long taken;
+    private readonly ConnectionBytes taken = new();
 
-    public long Taken => Volatile.Read(ref taken);
+    public long Taken => taken.Total;
 
     /// <summary>
     /// Asks for memory, which is granted at once or later. The caller disposes of the lease in both cases.
@@ -44,7 +43,7 @@ internal sealed class ResponseBudget(long bytes, long share)
         {
             if (!waiting.Remove(lease))
             {
-                Count(lease.Connection, -lease.Bytes);
+                taken.Add(lease.Connection, -lease.Bytes);
             }
 
             Admit();
@@ -57,29 +56,19 @@ internal sealed class ResponseBudget(long bytes, long share)
         {
             next = node.Next;
             Lease lease = node.Value;
-            if (byConnection.GetValueOrDefault(lease.Connection) + lease.Bytes > share)
+            if (taken.Of(lease.Connection) + lease.Bytes > share)
             {
                 continue;
             }
 
-            if (taken + lease.Bytes > bytes)
+            if (taken.Total + lease.Bytes > bytes)
             {
                 return;
             }
 
             waiting.Remove(node);
-            Count(lease.Connection, lease.Bytes);
+            taken.Add(lease.Connection, lease.Bytes);
             lease.Granted.SetResult();
-        }
-    }
-
-    private void Count(string connection, long more)
-    {
-        taken += more;
-        byConnection[connection] = byConnection.GetValueOrDefault(connection) + more;
-        if (byConnection[connection] == 0)
-        {
-            _ = byConnection.Remove(connection);
         }
     }
 

@@ -119,7 +119,7 @@ internal sealed class LoomPage
             await caller.Auth.RequireUserAsync(limit.Token).ConfigureAwait(false);
         }
 
-        JsonBody sent = new(context.Request.BodyReader, requests, Patience);
+        JsonBody sent = new(context.Request.BodyReader, requests.Of(context), Patience);
         try
         {
             JsonElement body = await PageCall.ReadBodyAsync(sent, limit.Token).ConfigureAwait(false);

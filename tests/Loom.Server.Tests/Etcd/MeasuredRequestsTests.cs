@@ -45,6 +45,21 @@ internal sealed class MeasuredRequestsTests
     }
 
     [Test]
+    public void The_slow_requests_of_one_connection_leave_room_for_those_of_another()
+    {
+        RequestRoom room = RequestRoom.For(new EtcdLimits());
+        bool TryHold(string connection)
+        {
+            long held = 0;
+            return room.Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } }).TryGrow(ref held, Large, 1);
+        }
+
+        while (TryHold("slow")) { }
+
+        Assert.That(TryHold("another"));
+    }
+
+    [Test]
     public async Task A_byte_now_and_then_holds_no_room()
     {
         MeasuredRequests requests = Requests(pipe);

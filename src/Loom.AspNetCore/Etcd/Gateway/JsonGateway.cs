@@ -78,7 +78,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
     private async Task CallAsync(HttpContext context, MethodDescriptor method)
     {
         using GatewayRequests requests = new(
-            new JsonBody(context.Request.BodyReader, room, limits.BodyPatience),
+            new JsonBody(context.Request.BodyReader, room.Of(context), limits.BodyPatience),
             method
         );
         bool isAny;
