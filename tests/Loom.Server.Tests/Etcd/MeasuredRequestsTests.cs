@@ -51,7 +51,8 @@ internal sealed class MeasuredRequestsTests
         bool TryHold(string connection)
         {
             long held = 0;
-            return room.Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } }).TryGrow(ref held, Large, 1);
+            return room.Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } })
+                .TryGrow(ref held, Large, 1);
         }
 
         while (TryHold("slow")) { }

@@ -14,6 +14,7 @@ public sealed partial class WordsTests
         "docs/protocol.md",
         "docs/architecture.md",
         "docs/reliability.md",
+        "docs/promises.md",
         "docs/decisions/",
     ];
 
