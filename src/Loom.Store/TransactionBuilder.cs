@@ -82,7 +82,7 @@ public sealed class TransactionBuilder
     public TransactionBuilder Add(Operation operation) => Append(otherwise ? failure : success, operation);
 
     /// <summary>The transaction.</summary>
-    public Transaction Build() => new([.. compares], [.. success], [.. failure]);
+    public Transaction Build() => new(compares.ToArray(), success.ToArray(), failure.ToArray());
 
     internal TransactionReads RequireReads(string what) => Reads ?? throw TransactionErrors.NotInCommit(what);
 

@@ -10,7 +10,16 @@ internal static class LastWrites
 {
     private static readonly NestedOperation Nothing = new(new Transaction([], [], []));
 
-    public static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
+    public static Transaction Of(Transaction built) =>
+        built is { Success.Count: < 2, Failure.Count: < 2 }
+            ? built
+            : built with
+            {
+                Success = Of(built.Success),
+                Failure = Of(built.Failure),
+            };
+
+    private static IReadOnlyList<Operation> Of(IReadOnlyList<Operation> branch)
     {
         // A read between two writes would miss the first. Such a branch goes as it is, and the store checks it.
         if (branch.Count < 2 || Unconditional(branch).Any(Reads))

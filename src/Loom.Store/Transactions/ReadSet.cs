@@ -19,11 +19,14 @@ internal sealed class ReadSet
     private const int ConditionsInLeaf = 8;
     private const int Branches = 4;
 
-    private readonly Dictionary<KeyRange, Compare> conditions = [];
+    private readonly List<Compare> conditions = new(1);
+
+    // Made at the second read: most transactions have one.
+    private HashSet<KeyRange>? known;
 
     public int Count => conditions.Count;
 
-    public Dictionary<KeyRange, Compare>.ValueCollection Conditions => conditions.Values;
+    public List<Compare> Conditions => conditions;
 
     /// <summary>The key had this mod revision; 0: it was absent.</summary>
     public void AddKey(ReadOnlyMemory<byte> key, long modRevision) =>
@@ -65,6 +68,11 @@ internal sealed class ReadSet
         return new(new Transaction(some, [], [new RangeOperation(refusal)]));
     }
 
-    private void Add(KeyRange range, CompareResult result, long revision) =>
-        conditions.TryAdd(range, new Compare(range, CompareTarget.Mod, result, revision));
+    private void Add(KeyRange range, CompareResult result, long revision)
+    {
+        if (conditions.Count == 0 || (known ??= [conditions[0].Range]).Add(range))
+        {
+            conditions.Add(new Compare(range, CompareTarget.Mod, result, revision));
+        }
+    }
 }

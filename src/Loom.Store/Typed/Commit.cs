@@ -26,19 +26,19 @@ internal sealed class Commit
         }
 
         this.reads = reads;
-        own = built with { Success = LastWrites.Of(built.Success), Failure = LastWrites.Of(built.Failure) };
+        own = LastWrites.Of(built);
         isPlain = own.Compares.Count == 0 && reads.Count <= Math.Max(MaxPlainConditions, own.Success.Count);
     }
 
     public bool IsEmpty => own is { Compares: [], Success: [] };
 
     /// <summary>A key that was read, for a message.</summary>
-    public string Subject => KeyText.Of(reads.Conditions.First().Range.Start);
+    public string Subject => KeyText.Of(reads.Conditions[0].Range.Start);
 
     /// <summary>The single keys that it puts or deletes.</summary>
     public List<ReadOnlyMemory<byte>> WrittenKeys()
     {
-        List<ReadOnlyMemory<byte>> keys = [];
+        List<ReadOnlyMemory<byte>> keys = new(own.Success.Count);
         AddWritten(own, keys);
         return keys;
     }
@@ -49,7 +49,7 @@ internal sealed class Commit
     /// </summary>
     public List<string> Turns(List<ReadOnlyMemory<byte>> written)
     {
-        List<string> turns = [];
+        List<string> turns = new(1);
         foreach (Compare read in reads.Conditions)
         {
             foreach (ReadOnlyMemory<byte> key in written)
@@ -69,7 +69,7 @@ internal sealed class Commit
     {
         if (isPlain)
         {
-            return new Transaction([.. reads.Conditions], own.Success, []);
+            return new Transaction(reads.Conditions, own.Success, []);
         }
 
         if (reads.Count == 0)
