@@ -32,6 +32,13 @@ public sealed class RandomFormationTests
         );
     }
 
+    [Test]
+    public void No_order_of_hellos_lets_emptied_voters_form_beside_a_standby_that_they_have_heard()
+    {
+        int runs = Enumerable.Range(0, 200).Count(seed => new Run(seed).EmptyAllVoters());
+        Assert.That(runs, Is.GreaterThan(100), "too few runs had a standby");
+    }
+
     private sealed class Run
     {
         private readonly int seed;
@@ -83,6 +90,39 @@ public sealed class RandomFormationTests
             wire.Clear();
             Heal();
             Judge();
+        }
+
+        /// <summary>Hellos from before the cluster had formed are still on the wire. False: there is no standby.</summary>
+        public bool EmptyAllVoters()
+        {
+            if (members.Length == voters)
+            {
+                return false;
+            }
+            for (int step = 0; step < 100; step++)
+            {
+                Step(1);
+            }
+            Heal();
+            foreach (FormingMember voter in members.Take(voters))
+            {
+                voter.Listens = true;
+                voter.Empty((ulong)random.NextInt64(1, long.MaxValue));
+            }
+            for (int step = 0; step < 300; step++)
+            {
+                Step(4);
+                if (random.Next(4) == 0)
+                {
+                    // A listening lasts until the standby has had the time to call (N6).
+                    FormingMember voter = members[random.Next(voters)];
+                    _ = members[^1].Dial(voter);
+                    voter.Formation.EndListening();
+                }
+                Check();
+            }
+            Heal();
+            return true;
         }
 
         private void Step(int patience)
