@@ -42,7 +42,7 @@ internal sealed class GrpcHealthService(HealthProbe probe) : Protos.Health.Healt
     }
 
     private HealthCheckResponse.Types.ServingStatus Current() =>
-        probe.Stopping || probe.Failure is not null
+        probe.Stopping || !probe.IsOpen || probe.Failure is not null
             ? HealthCheckResponse.Types.ServingStatus.NotServing
             : HealthCheckResponse.Types.ServingStatus.Serving;
 }

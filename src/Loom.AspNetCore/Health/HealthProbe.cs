@@ -21,18 +21,29 @@ internal sealed class HealthProbe(ILoomStore store)
         set => stopping = value;
     }
 
-    public string? Failure => store.Status.Raft.Failure;
+    /// <summary>False while a host waits for another process to release its data directory. It lives, and is not ready.</summary>
+    public bool IsOpen => Status is not null;
 
-    public bool HasLeader
+    public string? Failure => Status?.Raft.Failure;
+
+    public bool HasLeader => Status?.Raft is { Leader.IsNone: false, NoQuorum: false };
+
+    public bool IsLearner => Status?.Raft.Role == NodeRole.Learner;
+
+    private LoomStatus? Status
     {
         get
         {
-            RaftNodeStatus status = store.Status.Raft;
-            return !status.Leader.IsNone && !status.NoQuorum;
+            try
+            {
+                return store.Status;
+            }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped)
+            {
+                return null;
+            }
         }
     }
-
-    public bool IsLearner => store.Status.Raft.Role == NodeRole.Learner;
 
     /// <summary>
     /// An active alarm that makes calls of clients fail here, in etcd's words; null: none.
@@ -40,7 +51,10 @@ internal sealed class HealthProbe(ILoomStore store)
     /// </summary>
     public string? Alarm(Func<string, bool> isExcluded)
     {
-        LoomStatus status = store.Status;
+        if (Status is not { } status)
+        {
+            return null;
+        }
 
         // A low disk is told where it makes puts fail, not on every member.
         return AlarmTranslation
@@ -53,14 +67,14 @@ internal sealed class HealthProbe(ILoomStore store)
     /// <summary>This member failed, or the cluster's replicas differ.</summary>
     public string? DataCorruption() =>
         Failure
-        ?? (store.Status.Alarms.Any(alarm => alarm.Kind == AlarmKind.Corrupt) ? "alarm activated: CORRUPT" : null);
+        ?? (Status?.Alarms.Any(alarm => alarm.Kind == AlarmKind.Corrupt) == true ? "alarm activated: CORRUPT" : null);
 
     /// <summary>
     /// Whether this member lives. One that waits for a state, or whose own is known to be wrong, does: it gets another
     /// one, and a restart would not hasten that.
     /// </summary>
     public string? SerializableRead() =>
-        Failure ?? (store.Status.Raft.Role == NodeRole.Stopped ? "the store is stopped" : null);
+        Failure ?? (Status?.Raft.Role == NodeRole.Stopped ? "the store is stopped" : null);
 
     /// <summary>Whether a local read is answered, now.</summary>
     public string? LocalRead()

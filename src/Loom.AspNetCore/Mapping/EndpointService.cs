@@ -52,11 +52,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
     /// <returns>False: the store is not open yet, because another process holds its data directory.</returns>
     private bool TryStart(HostedApi api)
     {
-        try
-        {
-            _ = Stores.Find(host, endpoint.StoreName).Status;
-        }
-        catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped)
+        if (!api.IsStoreOpen)
         {
             return false;
         }

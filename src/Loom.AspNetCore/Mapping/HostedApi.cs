@@ -75,6 +75,9 @@ internal sealed class HostedApi : IAsyncDisposable
         return group;
     }
 
+    /// <inheritdoc cref="HealthProbe.IsOpen"/>
+    public bool IsStoreOpen => services.GetRequiredService<HealthProbe>().IsOpen;
+
     /// <summary>The store is open, and the server listens.</summary>
     public void Start()
     {
