@@ -39,7 +39,9 @@ internal sealed class LaneWire : IDisposable
     /// <summary>The socket is hung up when the other side's CA is taken out of the files.</summary>
     public LaneWire WhileTrusted(TlsFiles files, TlsCheck check)
     {
-        trust = files.Connections.Add(check, HangUp);
+        trust = files.Connections.Add(check, HangUp, static run =>
+            new Thread(() => run()) { IsBackground = true, Name = "loom trust" }.UnsafeStart()
+        );
         return this;
     }
 

@@ -48,8 +48,10 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
             {
                 connections.Finish(connection);
                 CertifiedUser.Find(connection, files.Options);
-                using IDisposable? trust = files.Connections.Add(connection.Features.Get<TlsCheck>()!, () =>
-                    connection.Abort(new ConnectionAbortedException("its CA is no longer trusted"))
+                using IDisposable? trust = files.Connections.Add(
+                    connection.Features.Get<TlsCheck>()!,
+                    () => connection.Abort(new ConnectionAbortedException("its CA is no longer trusted")),
+                    static run => new Thread(() => run()) { IsBackground = true, Name = "loom trust" }.UnsafeStart()
                 );
                 await next(connection).ConfigureAwait(false);
             }

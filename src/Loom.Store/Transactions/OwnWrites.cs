@@ -84,6 +84,7 @@ internal static class OwnWrites
             PutOperation put => range.Contains(put.Key.Span),
             DeleteOperation { Range: var deleted } => !deleted.IsEmpty()
                 && (range.Contains(deleted.Start.Span) || deleted.Contains(range.Start.Span)),
-            _ => false,
+            RangeOperation => false,
+            _ => throw new ArgumentException($"unknown operation {operation.GetType().Name}", nameof(operation)),
         };
 }

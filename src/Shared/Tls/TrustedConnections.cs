@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 // Loom.Server compiles this file, too, and has the namespace already.
 #pragma warning disable IDE0005
 using Microsoft.Extensions.Logging;
@@ -10,18 +9,20 @@ namespace Loom.Shared;
 /// The open connections of one port whose other side was trusted by its CA file. Loom reads no lists of revoked
 /// certificates, so taking a CA out of that file is the only revocation. It ends those connections within two seconds.
 /// </summary>
-/// <remarks>A timer runs only while there are connections. Their number is bounded by the port.</remarks>
+/// <remarks>Its thread runs only while there are connections. Their number is bounded by the port.</remarks>
 internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<Connection, bool> open = new();
-    private int isRunning;
+    private readonly object gate = new();
+    private readonly LinkedList<Connection> open = [];
+    private bool isRunning;
 
     /// <summary>Dispose of the result when the connection has ended. Null: no CA file vouched for it.</summary>
     /// <param name="check">Of a handshake that has succeeded.</param>
     /// <param name="close">Ends the connection, from any thread. It must not throw.</param>
-    public IDisposable? Add(TlsCheck check, Action close)
+    /// <param name="startThread">Runs the checks on a thread of the port's own. They end after the last connection.</param>
+    public IDisposable? Add(TlsCheck check, Action close, Action<Action> startThread)
     {
         if (!check.DependsOnAuthorities)
         {
@@ -29,41 +30,63 @@ internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
         }
 
         Connection connection = new(this, check, close);
-        open[connection] = true;
-        if (Interlocked.Exchange(ref isRunning, 1) == 0)
+        lock (gate)
         {
-            // It ends by itself after the last connection, and must not keep the context of the first one.
-            _ = ThreadPool.UnsafeQueueUserWorkItem(static self => _ = self.RunAsync(), this, preferLocal: false);
+            open.AddLast(connection.Node);
+            if (!isRunning)
+            {
+                startThread(Run);
+                isRunning = true;
+            }
         }
 
         return connection;
     }
 
-    private async Task RunAsync()
+    private void Run()
     {
-        do
+        while (WaitForNextCheck() is { Length: > 0 } connections)
         {
-            while (!open.IsEmpty)
-            {
-                await Task.Delay(Interval).ConfigureAwait(false);
-                CloseUntrusted();
-            }
-
-            _ = Interlocked.Exchange(ref isRunning, 0);
-        } while (!open.IsEmpty && Interlocked.Exchange(ref isRunning, 1) == 0);
+            CloseUntrusted(connections);
+        }
     }
 
-    private void CloseUntrusted()
+    /// <summary>The connections that are open then. None: the thread must end.</summary>
+    private Connection[] WaitForNextCheck()
     {
-        if (open.IsEmpty || current().Authorities is not { } authorities)
+        lock (gate)
+        {
+            _ = Monitor.Wait(gate, Interval);
+            isRunning = open.Count > 0;
+            return [.. open];
+        }
+    }
+
+    private bool Remove(Connection connection)
+    {
+        lock (gate)
+        {
+            bool isOpen = connection.Node.List is not null;
+            if (isOpen)
+            {
+                open.Remove(connection.Node);
+            }
+
+            return isOpen;
+        }
+    }
+
+    private void CloseUntrusted(Connection[] connections)
+    {
+        if (current().Authorities is not { } authorities)
         {
             return;
         }
 
         int closed = 0;
-        foreach ((Connection connection, _) in open)
+        foreach (Connection connection in connections)
         {
-            if (!connection.Check.IsStillTrusted(authorities) && open.TryRemove(connection, out _))
+            if (!connection.Check.IsStillTrusted(authorities) && Remove(connection))
             {
                 connection.Close();
                 closed++;
@@ -82,10 +105,12 @@ internal sealed class TrustedConnections(Func<TlsMaterial> current, ILogger log)
 
     private sealed class Connection(TrustedConnections owner, TlsCheck check, Action close) : IDisposable
     {
+        public LinkedListNode<Connection> Node => field ??= new(this);
+
         public TlsCheck Check => check;
 
         public void Close() => close();
 
-        public void Dispose() => owner.open.TryRemove(this, out _);
+        public void Dispose() => owner.Remove(this);
     }
 }
