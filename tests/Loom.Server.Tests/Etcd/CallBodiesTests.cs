@@ -4,7 +4,6 @@ using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Protos;
-using Loom.Shared;
 using Microsoft.AspNetCore.Http;
 
 namespace Loom.Server.Tests.Etcd;

@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Protos;
-using Loom.Shared;
 
 namespace Loom.Server.Tests.Etcd;
 

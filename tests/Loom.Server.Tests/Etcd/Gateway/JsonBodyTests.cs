@@ -3,7 +3,6 @@ using System.Text;
 using Grpc.Core;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Gateway;
-using Loom.Shared;
 
 namespace Loom.Server.Tests.Etcd.Gateway;
 

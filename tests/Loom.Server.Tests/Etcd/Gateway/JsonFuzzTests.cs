@@ -5,7 +5,6 @@ using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Loom.Server.Etcd;
 using Loom.Server.Etcd.Gateway;
-using Loom.Shared;
 
 namespace Loom.Server.Tests.Etcd.Gateway;
 
