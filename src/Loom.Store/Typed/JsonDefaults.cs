@@ -12,7 +12,7 @@ internal static class JsonDefaults
 {
     // Without fields, a tuple would be stored as {} and its contents lost. Without required parameters, a record of
     // another type would be read as an empty one, and an update would write that over it.
-    public static JsonSerializerOptions Options =>
+    private static JsonSerializerOptions Options =>
         field ??= new()
         {
             IncludeFields = true,
@@ -20,6 +20,18 @@ internal static class JsonDefaults
             Converters = { new EnumNames() },
             TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { AddSetters } },
         };
+
+    // Earlier versions stored properties without a setter, of any type, and skipped them when they read.
+    private static JsonSerializerOptions WithoutSetters =>
+        field ??= new(Options) { TypeInfoResolver = new DefaultJsonTypeInfoResolver() };
+
+    public static JsonValues<T> Serializer<T>() => new(InfoOf<T>(Options), InfoOf<T>(WithoutSetters));
+
+    private static JsonTypeInfo<T> InfoOf<T>(JsonSerializerOptions options)
+    {
+        options.MakeReadOnly();
+        return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+    }
 
     private static void AddSetters(JsonTypeInfo type)
     {

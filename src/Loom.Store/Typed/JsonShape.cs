@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -57,6 +58,7 @@ internal sealed class JsonShape
         else if (type.ElementType is { } elementType)
         {
             RequireOrder(type.Type);
+            RequireCreatable(type);
             element = Inner(elementType);
         }
 
@@ -150,6 +152,22 @@ internal sealed class JsonShape
         )
         {
             throw LostMembers.Refuse("A stack would be read back in reverse order", "Use a list.");
+        }
+    }
+
+    /// <summary>The metadata does not tell which collections the serializer can make, so it reads an empty one.</summary>
+    private static void RequireCreatable(JsonTypeInfo collection)
+    {
+        try
+        {
+            _ = JsonSerializer.Deserialize(collection.KeyType is null ? "[]"u8 : "{}"u8, collection);
+        }
+        catch (NotSupportedException)
+        {
+            throw LostMembers.Refuse(
+                $"A {collection.Type.Name.Split('`')[0]} could not be read back",
+                "Use a list, an array or a dictionary. If the member is computed, mark it with [JsonIgnore]."
+            );
         }
     }
 

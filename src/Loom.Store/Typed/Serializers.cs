@@ -26,7 +26,8 @@ internal static class Serializers
 }
 
 // Only writes are checked, so a value that was stored before a check existed stays readable.
-internal sealed class JsonValues<T>(JsonTypeInfo<T> type) : ILoomSerializer<T>
+// The fallback reads a stored value that has a member which the first metadata sets and cannot make.
+internal sealed class JsonValues<T>(JsonTypeInfo<T> type, JsonTypeInfo<T>? fallback = null) : ILoomSerializer<T>
 {
     public byte[] Serialize(T value)
     {
@@ -35,7 +36,19 @@ internal sealed class JsonValues<T>(JsonTypeInfo<T> type) : ILoomSerializer<T>
         return bytes;
     }
 
-    public T Deserialize(ReadOnlyMemory<byte> bytes) =>
+    public T Deserialize(ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return Read(bytes, type);
+        }
+        catch (NotSupportedException) when (fallback is not null)
+        {
+            return Read(bytes, fallback);
+        }
+    }
+
+    private static T Read(ReadOnlyMemory<byte> bytes, JsonTypeInfo<T> type) =>
         JsonSerializer.Deserialize(bytes.Span, type) ?? throw new JsonException("The value is null.");
 }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Collections.ObjectModel;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -63,6 +64,28 @@ public sealed partial class SerializerTests
         RequireRefusal(LoomSerializer.Json<Stack<int>>(), new([1, 2]), "reverse");
         RequireRefusal(LoomSerializer.Json<TwoWays>(), new(1), "constructor");
         RequireRefusal(LoomSerializer.Json(Context.Default.Pair), new((1, 2)), "Item1");
+    }
+
+    [Test]
+    public void A_collection_that_json_cannot_make_is_refused()
+    {
+        RequireRefusal(LoomSerializer.Json<Tagged>(), new("a"), "ReadOnlyCollection");
+        RequireRefusal(
+            LoomSerializer.Json<ReadOnlyDictionary<string, int>[]>(),
+            [ReadOnlyDictionary<string, int>.Empty],
+            "ReadOnlyDictionary"
+        );
+    }
+
+    [Test]
+    public void A_stored_value_stays_readable_if_json_cannot_make_a_property_without_a_setter()
+    {
+        byte[] tagged = JsonSerializer.SerializeToUtf8Bytes(new Tagged("a b"));
+        Assert.That(LoomSerializer.Json<Tagged>().Deserialize(tagged).Tags, Is.EqualTo(new[] { "a", "b" }));
+
+        byte[] priced = JsonSerializer.SerializeToUtf8Bytes(new Priced("gold"));
+        Assert.That(LoomSerializer.Json<Priced>().Deserialize(priced).Name, Is.EqualTo("gold"));
+        RequireRefusal(LoomSerializer.Json<Priced>(), new("gold"), "IFormattable");
     }
 
     [Test]
@@ -178,6 +201,16 @@ public sealed partial class SerializerTests
         public TwoWays(string text) => Number = text.Length;
 
         public int Number { get; set; }
+    }
+
+    public sealed record Tagged(string Text)
+    {
+        public ReadOnlyCollection<string> Tags { get; } = new(Text.Split(' '));
+    }
+
+    public sealed record Priced(string Name)
+    {
+        public IFormattable Code { get; } = Stage.New;
     }
 
     public record Shape(string Name);
