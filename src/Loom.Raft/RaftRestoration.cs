@@ -74,8 +74,7 @@ public sealed class RaftRestoration : IDisposable
 
     /// <summary>The members that would form the cluster.</summary>
     /// <exception cref="RaftException">CannotOpen: the options contradict themselves.</exception>
-    public static Configuration Check(RaftNodeOptions options) =>
-        InitialConfiguration.Of(RaftNodeOptionsCheck.CopyAndValidate(options));
+    public static Configuration Check(RaftNodeOptions options) => InitialConfiguration.Of(Forming(options));
 
     /// <summary>Makes and locks the directory of <paramref name="options"/>, which must not hold anything.</summary>
     /// <param name="options">Name, directory, token and list of members, as the member will be started with.</param>
@@ -92,7 +91,7 @@ public sealed class RaftRestoration : IDisposable
     )
     {
         ArgumentNullException.ThrowIfNull(from);
-        RaftNodeOptions copy = RaftNodeOptionsCheck.CopyAndValidate(options);
+        RaftNodeOptions copy = Forming(options);
         Configuration list = InitialConfiguration.Of(copy);
         string path = copy.DataDirectory.TrimEnd('/');
         RequireEmpty(path);
@@ -188,6 +187,14 @@ public sealed class RaftRestoration : IDisposable
                 .FirstOrDefault(name => name is not ("lock" or Mounted or RestoredFile.FileName + ".tmp"))
         : File.Exists(path) ? "it is a file"
         : null;
+
+    /// <summary>A restored directory forms a cluster with its list, whatever the options say about joining.</summary>
+    private static RaftNodeOptions Forming(RaftNodeOptions options)
+    {
+        RaftNodeOptions copy = RaftNodeOptionsCheck.CopyAndValidate(options);
+        copy.JoinOnly = false;
+        return copy;
+    }
 
     private static void RequireEmpty(string path)
     {

@@ -165,8 +165,21 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
                     : $"the cluster has replaced {theirs.Name} ({theirs.From}) by {named.Id}, so its data directory is out of date"
             );
         }
-        return Running(theirs) ?? OfFullCluster(theirs);
+        return Running(theirs) ?? OfOtherDatacenter(named, theirs) ?? OfFullCluster(theirs);
     }
+
+    /// <summary>
+    /// A newcomer inherits the datacenter of the member that it replaces. If it stands in another one, that one could
+    /// acknowledge writes alone, and no proof would see it (E10). A member without a datacenter has its own name there.
+    /// </summary>
+    private static Refusal? OfOtherDatacenter(Member named, PeerHello theirs) =>
+        named.Datacenter != theirs.Datacenter
+        && new[] { named.Datacenter, theirs.Datacenter }.All(one => one.Length > 0 && one != theirs.Name)
+            ? new Refusal(
+                HelloVerdict.WrongMember,
+                $"the cluster has {theirs.Name} in the datacenter {named.Datacenter}, and its settings say {theirs.Datacenter}. If it has moved, remove it and add it again (loom member remove, loom member add). Otherwise correct its settings"
+            )
+            : null;
 
     /// <summary>A newcomer needs a free place while it copies the data, unless it follows another newcomer (E11).</summary>
     private Refusal? OfFullCluster(PeerHello theirs) =>

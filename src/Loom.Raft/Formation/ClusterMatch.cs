@@ -64,7 +64,22 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
         && called.Name == Name
         && called.Incarnation != cluster.Self.Incarnation
         && cluster.Current.Find(cluster.Self.Id)?.PeerUrls.Any(called.PeerUrls.Contains) == true
-        && !cluster.Current.Members.Any(m => m.Name == theirs.Name && m.Incarnation != 0);
+        && !cluster.Current.Members.Any(m => m.Name == theirs.Name && m.Incarnation != 0)
+        && CameFromFlagsOf(theirs);
+
+    /// <summary>
+    /// This directory got into its cluster by a list alone, and that list is one of the caller's cluster. One address in
+    /// common is not enough: a machine moves to another cluster, or an operator mistypes an address there.
+    /// </summary>
+    private bool CameFromFlagsOf(PeerHello theirs) =>
+        cluster.Self.Id == InitialConfiguration.IdOf(cluster.Self.Token, Name)
+        && (
+            theirs.ConfigurationHash == cluster.ListHash
+            || 2 * cluster.Initial.Members.Count(m => HasPlace(theirs.Current!, m.Name, UrlsOf(m)))
+                > cluster.Initial.Members.Count
+        );
+
+    private IReadOnlyList<string> UrlsOf(Member listed) => (cluster.Current.Find(listed.Id) ?? listed).PeerUrls;
 
     /// <summary>
     /// One of the two has formed, and has a place for the other. The members of a running cluster change, so its first

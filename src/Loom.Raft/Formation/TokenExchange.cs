@@ -60,12 +60,15 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         && theirs.From == InitialConfiguration.IdOf(RaftOptionTable.ClusterToken.Default, theirs.Name)
         && ClusterMatch.HasPlace(cluster.Current, theirs.Name, theirs.PeerUrls);
 
+    /// <summary>A name is not enough: another cluster may have the same names, and still call this address.</summary>
     private Member? OfferedBy(PeerHello theirs) =>
         seeking
         && cluster.HasDefaultToken
         && theirs.TokenHash != cluster.TokenHash
         && theirs.Current is { } formed
         && ClusterMatch.HasPlace(formed, cluster.Self.Name, cluster.OwnUrls)
-            ? cluster.Initial.Members.FirstOrDefault(m => m.Name == theirs.Name && m.Id != cluster.Self.Id)
+            ? cluster.Initial.Members.FirstOrDefault(m =>
+                m.Name == theirs.Name && m.Id != cluster.Self.Id && m.PeerUrls.Any(theirs.PeerUrls.Contains)
+            )
             : null;
 }

@@ -78,7 +78,15 @@ internal static class InitialConfiguration
             throw Cannot($"The names '{first.Name}' and '{second.Name}' hash to one id: rename one of them.");
         }
         Configuration initial = new(options.PlacementGoal, members, []);
-        return ConfigurationLimits.Exceeded(null, initial) is { } excess
+
+        // A member that only joins forms nothing with its list. The list that etcdctl prints shows standbys as voters.
+        Configuration counted = options.JoinOnly
+            ? initial with
+            {
+                Members = [.. members.Select(m => m with { Role = MemberRole.Standby })],
+            }
+            : initial;
+        return ConfigurationLimits.Exceeded(null, counted) is { } excess
             ? throw Cannot($"InitialCluster is too large: {excess}.")
             : initial;
     }

@@ -395,6 +395,22 @@ public sealed class AdmissionTests
         Assert.That(emptied.Formation.Joining, Is.Null);
     }
 
+    /// <summary>It would vote for the datacenter e, so the loss of w could take acknowledged writes (E10).</summary>
+    [TestCase("w", false)]
+    [TestCase("e", true)]
+    [TestCase("east", true, Description = "its settings name no datacenter")]
+    public void An_emptied_member_takes_its_old_place_only_in_the_same_datacenter(string datacenter, bool isLetIn)
+    {
+        FormingMember newcomer = new("east", 999, [Three[0] with { Datacenter = datacenter }, .. Three[1..]]);
+        _ = newcomer.Dial(west);
+        _ = newcomer.Dial(south);
+        newcomer.Join();
+
+        HelloAnswer answer = newcomer.Dial(west);
+        Assert.That(answer.Verdict == HelloVerdict.Accepted, Is.EqualTo(isLetIn), answer.Reason);
+        Assert.That(answer.Reason, isLetIn ? Is.Empty : Does.Contain("in the datacenter e, and its settings say w"));
+    }
+
     /// <summary>What one member makes of the answer of whoever stands at another one's address.</summary>
     private static (HelloAnswer Outcome, string? Problem) Dials(
         FormingMember caller,

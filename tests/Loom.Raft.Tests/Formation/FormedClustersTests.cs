@@ -121,14 +121,64 @@ public sealed class FormedClustersTests
         Assert.That(east.Formation.LearnedToken, Is.EqualTo("t"));
     }
 
+    [Test]
+    public void A_cluster_that_is_not_in_the_list_offers_no_token_under_a_listed_name()
+    {
+        (FormingMember[] old, FormingMember[] wanted) = (Serving(Old, 0), Serving(New, 7, "loom-cluster"));
+        FormingMember east = new("east", 99, New, "loom-cluster") { Seeking = true };
+        east.Boot();
+        foreach (FormingMember caller in old[1..])
+        {
+            _ = east.Formation.Judge(caller.Formation.Hello(old[0].Id, LaneKind.Control), out _);
+        }
+        _ = east.Dial(wanted[1]);
+        _ = east.Dial(wanted[2]);
+        Assert.That(east.Formation.Joining?.ClusterId, Is.EqualTo(wanted[0].ClusterId));
+    }
+
+    /// <summary>A machine moves to another cluster, and its old cluster still has it as a member.</summary>
+    [TestCase("north", 4)]
+    [TestCase("west", 2, Description = "the former cluster has that machine too")]
+    public void A_member_that_has_joined_its_cluster_does_not_end_when_its_former_one_calls(string name, int host)
+    {
+        FormingMember[] old = Serving(Old, origin: 0);
+        FormingMember first = new(name, 50, [Voter(name, host)]);
+        first.Settle();
+        first.Formation.Report(first.Id, 1);
+        Member place = new(new MemberId(1), 0, "east", "east", MemberRole.Joining, Old[0].PeerUrls, []);
+        first.Adopt(2, first.Formed! with { Members = [place, .. first.Formed!.Members] });
+        FormingMember east = new("east", 99, [Voter(name, host), Old[0]]) { Seeking = true };
+        east.Boot();
+        _ = east.Dial(first);
+        east.Join();
+        east.Adopt(3, first.Formed! with { Members = [place with { Incarnation = 99 }, .. first.Formed!.Members] });
+        east.Formation.Report(first.Id, 3);
+
+        _ = east.Formation.Judge(old[2].Formation.Hello(old[0].Id, LaneKind.Control), out _);
+        Assert.That(east.Formation.SecondCluster, Is.Null);
+    }
+
+    /// <summary>The caller's operator has mistyped an address, or the flags of the called members are out of date.</summary>
+    [TestCase(1, false)]
+    [TestCase(2, true)]
+    public void A_member_ends_only_if_the_caller_has_most_members_of_its_list(int shared, bool ends)
+    {
+        FormingMember[] called = Serving(Old, origin: 0);
+        InitialMember[] others = [Voter("north", 4), Voter("middle", 5), Voter("far", 6)];
+        FormingMember[] callers = Serving([.. others, .. Old[..shared]], origin: 0);
+
+        _ = callers[0].Dial(called[0]);
+        Assert.That(called[0].Formation.SecondCluster is not null, Is.EqualTo(ends));
+    }
+
     private static InitialMember Voter(string name, int host) =>
         new(name, name, MemberRole.Voter, [$"http://h{host}:1"]);
 
-    private static FormingMember[] Serving(InitialMember[] list, ulong origin)
+    private static FormingMember[] Serving(InitialMember[] list, ulong origin, string token = "t")
     {
         FormingMember[] members =
         [
-            .. list.Select((m, i) => new FormingMember(m.Name, (origin * 10) + (ulong)i + 1, list, origin: origin)),
+            .. list.Select((m, i) => new FormingMember(m.Name, (origin * 10) + (ulong)i + 1, list, token, origin)),
         ];
         FormingMember.Meet(members);
         Array.ForEach(members, member => member.Formation.Report(members[2].Id, 100));

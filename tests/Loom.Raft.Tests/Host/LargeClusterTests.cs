@@ -41,6 +41,19 @@ public sealed class LargeClusterTests
         Assert.That((await RealCluster.Thrown(() => cluster.StartAsync("m0"))).Message, Does.Contain(why));
     }
 
+    /// <summary>The list that <c>etcdctl member add</c> prints has no roles, so each standby looks like a voter.</summary>
+    [Test]
+    public async Task A_member_that_only_joins_may_list_more_than_nine_voters()
+    {
+        await using RealCluster cluster = Listed(voters: 10, standbys: 0);
+        RaftNode joining = await cluster.StartAsync("m0", options => options.JoinOnly = true);
+        Assert.That(joining.Status.ClusterId, Is.Zero);
+
+        RaftNodeOptions restored = cluster.Options("m1");
+        restored.JoinOnly = true;
+        Assert.That(() => RaftRestoration.Check(restored), Throws.TypeOf<RaftException>(), "a restore forms a cluster");
+    }
+
     [Test]
     public void Voters_that_leave_count_until_the_change_is_done()
     {
