@@ -12,7 +12,7 @@ namespace Loom.Bench.Members;
 /// </summary>
 internal static class ToleranceRun
 {
-    private const string Tolerant = "You can lose any one member";
+    private const string Tolerant = "You can lose any one more voter";
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
 
     private sealed record Trial(double Seconds, double FirstGap, double SecondGap, long WrittenAfter);

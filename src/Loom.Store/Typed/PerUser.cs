@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
 namespace Loom.Store.Typed;
@@ -6,7 +7,9 @@ namespace Loom.Store.Typed;
 /// State that all views of one user on one replica share, because a server makes a view for each request. Each change
 /// of users or roles begins a new one, so no caller uses what other rights have reserved.
 /// </summary>
-internal sealed class PerUser<T>(Func<T> create)
+internal sealed class PerUser<
+    [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T
+>(Func<T> create)
     where T : class
 {
     /// <summary>Beyond this the state of all users is dropped, and made again when it is needed.</summary>
