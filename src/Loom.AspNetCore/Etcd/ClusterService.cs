@@ -92,24 +92,14 @@ internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSo
         return response;
     }
 
-    /// <summary>
-    /// etcd's calls have no field for a reason, and etcd lets a cluster shrink. So they accept that less may be lost. They
-    /// never accept that one datacenter acknowledges writes alone, which the first attempt finds out.
-    /// </summary>
-    private static async Task ChangeAsync(LoomCluster cluster, MemberStep step)
-    {
-        MembershipChange change = new([step]);
-        try
-        {
-            _ = await cluster.ChangeAsync(change, CancellationToken.None).ConfigureAwait(false);
-        }
-        catch (MembershipException refused) when (refused.Refusal == MembershipRefusal.LessTolerance)
-        {
-            _ = await cluster
-                .ChangeAsync(change with { AcceptRisk = "a call of etcd's API" }, CancellationToken.None)
-                .ConfigureAwait(false);
-        }
-    }
+    /// <summary>etcd's calls have no field for a reason, and etcd lets a cluster shrink.</summary>
+    private static async Task ChangeAsync(LoomCluster cluster, MemberStep step) =>
+        _ = await cluster
+            .ChangeAsync(
+                new MembershipChange([step]) { AcceptRisk = MembershipChange.EtcdReason },
+                CancellationToken.None
+            )
+            .ConfigureAwait(false);
 
     /// <summary>Peer URLs as etcd takes them: at least one, each with a scheme and a port.</summary>
     private static string[] UrlsOf(IEnumerable<string> given)

@@ -9,6 +9,12 @@ namespace Loom.Raft;
 public sealed record MembershipChange(IReadOnlyList<MemberStep> Steps)
 {
     /// <summary>
+    /// The reason that calls of etcd's API give, since they have no field for one. It accepts that less may be lost. It
+    /// never accepts that one datacenter acknowledges writes alone.
+    /// </summary>
+    public const string EtcdReason = "a call of etcd's API";
+
+    /// <summary>
     /// A change after which fewer datacenters or members may be lost is refused without a reason. So is one after
     /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader. Default null.
     /// </summary>

@@ -34,9 +34,8 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
             return Refused(MembershipRefusal.QuorumInOneDatacenter, never);
         }
 
-        // Before all else, so that a caller which accepts less tolerance by itself never accepts this, too.
         string? sole = QuorumSpread.LostTo(current, Wanted);
-        if (sole is not null && string.IsNullOrWhiteSpace(acceptRisk))
+        if (sole is not null && (string.IsNullOrWhiteSpace(acceptRisk) || acceptRisk == MembershipChange.EtcdReason))
         {
             return Refused(
                 MembershipRefusal.QuorumInOneDatacenter,

@@ -23,6 +23,7 @@ public sealed class QuorumSpreadTests
         PlannedChange refused = Plan(current, steps).Prove(current, [Id(dead)], acceptRisk: null);
         Assert.That(refused.Refusal, Is.EqualTo(MembershipRefusal.QuorumInOneDatacenter));
         Assert.That(refused.Reason, Does.StartWith("the voters of datacenter a could acknowledge writes alone"));
+        Assert.That(Plan(current, steps).Prove(current, [Id(dead)], MembershipChange.EtcdReason).Wanted, Is.Null);
         Assert.That(Plan(current, steps).Prove(current, [Id(dead)], "c is gone").AcceptedRisk, Is.EqualTo("c is gone"));
     }
 
