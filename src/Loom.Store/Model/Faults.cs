@@ -233,7 +233,7 @@ internal static class Faults
     public static LoomException NotOpen() =>
         new(
             LoomErrorCode.Stopped,
-            "LOOM1010: the store is not open yet: the host opens it when it starts, or when another process has released its data directory. Nothing was applied. Call it from a request or a BackgroundService, not from a constructor or before app.Run()."
+            "LOOM1010: The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). If the host has started, another process still holds the data directory: try again, or wait until loom-ready is healthy."
         );
 
     private static string Fix(LoomErrorCode code, bool isWrite) =>

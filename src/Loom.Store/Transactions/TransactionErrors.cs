@@ -36,7 +36,7 @@ internal static class TransactionErrors
 
     public static InvalidOperationException WritesDirectly() =>
         new(
-            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.Update, t.Delete."
+            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.Update, t.Delete, jobs.Enqueue(t, ...). Take a lock or a lease before the transaction."
         );
 
     public static InvalidOperationException ReadsConditionalWrite() =>

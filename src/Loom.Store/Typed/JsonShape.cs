@@ -25,12 +25,15 @@ internal sealed class JsonShape
     /// <summary>A value of this type may be, or may hold, an instance of a derived type. True while it is not known.</summary>
     private readonly bool varies = true;
 
-    private JsonShape(JsonTypeInfo type, Dictionary<Type, JsonShape> known)
+    /// <param name="type">The type to check.</param>
+    /// <param name="known">The types that are checked already, or are being checked.</param>
+    /// <param name="place">For a refusal: " in Order.Lines" if a member holds this type, else empty.</param>
+    private JsonShape(JsonTypeInfo type, Dictionary<Type, JsonShape> known, string place = "")
     {
         (this.type, known[type.Type]) = (type, this);
-        JsonShape Inner(Type inner) =>
+        JsonShape Inner(Type inner, string within) =>
             known.GetValueOrDefault(Nullable.GetUnderlyingType(inner) ?? inner)
-            ?? new JsonShape(InfoOf(inner, type), known);
+            ?? new JsonShape(InfoOf(inner, type), known, within);
 
         if (type.Kind == JsonTypeInfoKind.Object)
         {
@@ -40,7 +43,7 @@ internal sealed class JsonShape
                 if (
                     member is { Get: { } get, CustomConverter: null }
                     && IsReadBack(member, type)
-                    && Inner(member.PropertyType) is { varies: true } shape
+                    && Inner(member.PropertyType, $" in {type.Type.Name}.{NameOf(member)}") is { varies: true } shape
                 )
                 {
                     members.Add((get, shape));
@@ -51,15 +54,15 @@ internal sealed class JsonShape
             {
                 if (named.TypeDiscriminator is not null && named.DerivedType != type.Type)
                 {
-                    derived[named.DerivedType] = Inner(named.DerivedType);
+                    derived[named.DerivedType] = Inner(named.DerivedType, place);
                 }
             }
         }
         else if (type.ElementType is { } elementType)
         {
-            RequireOrder(type.Type);
-            RequireCreatable(type);
-            element = Inner(elementType);
+            RequireOrder(type.Type, place);
+            RequireCreatable(type, place);
+            element = Inner(elementType, place);
         }
 
         varies =
@@ -141,7 +144,7 @@ internal sealed class JsonShape
         }
     }
 
-    private static void RequireOrder(Type collection)
+    private static void RequireOrder(Type collection, string place)
     {
         Type? kind = collection.IsGenericType ? collection.GetGenericTypeDefinition() : null;
         if (
@@ -151,12 +154,12 @@ internal sealed class JsonShape
             || kind == typeof(IImmutableStack<>)
         )
         {
-            throw LostMembers.Refuse("A stack would be read back in reverse order", "Use a list.");
+            throw LostMembers.Refuse($"A stack{place} would be read back in reverse order", "Use a list.");
         }
     }
 
     /// <summary>The metadata does not tell which collections the serializer can make, so it reads an empty one.</summary>
-    private static void RequireCreatable(JsonTypeInfo collection)
+    private static void RequireCreatable(JsonTypeInfo collection, string place)
     {
         try
         {
@@ -165,7 +168,7 @@ internal sealed class JsonShape
         catch (NotSupportedException)
         {
             throw LostMembers.Refuse(
-                $"A {collection.Type.Name.Split('`')[0]} could not be read back",
+                $"A {collection.Type.Name.Split('`')[0]}{place} could not be read back",
                 "Use a list, an array or a dictionary. If the member is computed, mark it with [JsonIgnore]."
             );
         }

@@ -20,7 +20,7 @@ internal sealed class JobSampleTests
         // sample: enqueue
         LoomJobs exports = new(store, "exports");
 
-        await store.TransactAsync(
+        await store.CommitAsync(
             t =>
             {
                 t.Put("requests/7", "ann");

@@ -78,6 +78,13 @@ public sealed partial class SerializerTests
     }
 
     [Test]
+    public void The_refusal_of_a_collection_names_its_member()
+    {
+        RequireRefusal(LoomSerializer.Json<Tagged[]>(), [new("a")], "Tagged.Tags");
+        RequireRefusal(LoomSerializer.Json<Editor>(), new([new([1, 2])]), "Editor.Undo");
+    }
+
+    [Test]
     public void A_stored_value_stays_readable_if_json_cannot_make_a_property_without_a_setter()
     {
         byte[] tagged = JsonSerializer.SerializeToUtf8Bytes(new Tagged("a b"));
@@ -207,6 +214,8 @@ public sealed partial class SerializerTests
     {
         public ReadOnlyCollection<string> Tags { get; } = new(Text.Split(' '));
     }
+
+    public sealed record Editor(List<Stack<int>> Undo);
 
     public sealed record Priced(string Name)
     {
