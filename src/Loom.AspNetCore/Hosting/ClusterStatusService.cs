@@ -81,6 +81,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             ApplyHash = Bytes(raft.ApplyHash),
             NoQuorum = raft.NoQuorum,
             Failure = raft.Failure ?? "",
+            FormationProblem = raft.ClusterId == 0 ? raft.Problem ?? "" : "",
             Placement = status.Placement,
             PlacementGoal = status.Configuration.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
             Version = NodeVersion.Text,

@@ -104,6 +104,38 @@ internal sealed class ClusterAdviceTests
 
     [Test]
     [Category(Tier.Slow)]
+    public async Task The_status_of_an_emptied_voter_says_why_no_cluster_forms()
+    {
+        await using ServedCluster cluster = new();
+        for (int i = 0; i < ServedCluster.Count; i++)
+        {
+            cluster.Start(i);
+        }
+
+        await cluster.ReadyAsync();
+        for (int i = 0; i < 2; i++)
+        {
+            await cluster.StopAsync(i);
+            Directory.Delete(cluster.At(ServedCluster.Name(i)), recursive: true);
+        }
+
+        cluster.Start(0);
+        cluster.Start(1);
+        CommandRun status = await ServedCluster.UntilAsync(
+            () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "status"),
+            run =>
+                run.Output.Contains(
+                    $"loom recover on the directory of {ServedCluster.Name(2)}",
+                    StringComparison.Ordinal
+                ),
+            () => cluster.Errors
+        );
+        Assert.That(status.Output, Does.Not.Contain("It forms once"));
+        Assert.That(status.Code, Is.EqualTo(ExitCode.NoQuorum));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
     public async Task A_damaged_directory_of_a_single_member()
     {
         string directory = Directory.CreateTempSubdirectory("loom-advice-").FullName;
