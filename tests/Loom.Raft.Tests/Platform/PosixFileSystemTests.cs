@@ -1,5 +1,6 @@
 using Loom.Raft.Platform;
 using Loom.Shared;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Platform;
@@ -12,7 +13,7 @@ public sealed class PosixFileSystemTests
     {
         if (!File.Exists("/dev/full"))
         {
-            Assert.Ignore("there is no /dev/full here");
+            TestRun.Lack("there is no /dev/full here");
         }
 
         using IFile full = PosixFileSystem.Instance.Open("/dev/full", create: false);

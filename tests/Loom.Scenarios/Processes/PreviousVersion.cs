@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Processes;
@@ -16,7 +17,7 @@ internal sealed class PreviousVersion : IDisposable
         if (Run("git", "cat-file", "-e", commit + "^{commit}") is { } missing)
         {
             Directory.Delete(root, recursive: true);
-            Assert.Ignore($"the version before cannot be built: {missing}");
+            TestRun.Lack($"the version before cannot be built: {missing}");
         }
 
         string sources = Path.Combine(root, "sources");

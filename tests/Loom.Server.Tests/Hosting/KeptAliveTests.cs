@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 
@@ -19,7 +20,7 @@ internal sealed class KeptAliveTests
     {
         if (!File.Exists("/proc/net/tcp"))
         {
-            Assert.Ignore("/proc/net/tcp is Linux's");
+            TestRun.Lack("there is no /proc/net/tcp here");
         }
 
         await using TestNode node = await TestNode.StartAsync();

@@ -82,7 +82,7 @@ internal sealed class PasswordHashesTests
     {
         if (!OperatingSystem.IsLinux())
         {
-            Assert.Ignore("The priorities are Linux's.");
+            TestRun.Lack("there are no thread priorities of Linux here");
         }
 
         int usual = Thread("/proc/self/task/" + Environment.ProcessId).Nice;

@@ -1,4 +1,5 @@
 using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Jobs.JobTesting;
 
@@ -75,7 +76,7 @@ internal sealed class JobScheduleTests
     {
         if (!TimeZoneInfo.TryFindSystemTimeZoneById("Europe/Berlin", out _))
         {
-            Assert.Ignore("tzdata is not installed");
+            TestRun.Lack("tzdata is not installed");
         }
 
         await using LoomTestStore test = new();
