@@ -52,7 +52,8 @@ public interface ILoomStore : IAsyncDisposable
     /// <summary>
     /// Builds and runs a transaction: <c>t => t.When(Version(key) == 3).Put(key, v2).Otherwise().Get(key)</c>.
     /// </summary>
-    /// <remarks>The function runs once, and what it reads is not protected. <c>CommitAsync</c> protects reads.</remarks>
+    /// <remarks>The function runs once, and only its conditions protect what it reads. <c>CommitAsync</c> protects all reads.</remarks>
+    /// <exception cref="InvalidOperationException">The function reads the store, and writes without any condition.</exception>
     ValueTask<TransactionResult> TransactAsync(
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default

@@ -13,10 +13,15 @@ namespace Loom.Store;
 // they go through that transaction and wait for nothing: its commit finds a stale read out (X2).
 public sealed partial class LoomStore
 {
+    /// <summary>Set by each read on this thread. By it a synchronous builder of a transaction is known to have read.</summary>
+    [ThreadStatic]
+    private static bool hasRead;
+
     /// <inheritdoc/>
     public KeyValue? Get(ReadOnlyMemory<byte> key)
     {
         CallerAccess caller = AccessForGet(key);
+        hasRead = true;
 
         // To judge a caller, the revision of what was read must be known: a range tells it.
         return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
@@ -29,6 +34,7 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(value);
         CallerAccess caller = AccessForGet(key);
+        hasRead = true;
         modRevision = 0;
         if (caller.Trusts && TransactionReads.Current is null)
         {
@@ -65,6 +71,7 @@ public sealed partial class LoomStore
         ArgumentNullException.ThrowIfNull(query);
         Access.ThrowIfClosed();
         ThrowIf(RequestChecks.Check(query));
+        hasRead = true;
         if (TransactionReads.Current is { } transaction)
         {
             return transaction.Range(this, query);

@@ -100,8 +100,15 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(build);
         TransactionBuilder builder = new();
+        hasRead = false;
         build(builder);
-        return TransactAsync(builder.Build(), null, cancellationToken);
+        Transaction transaction = builder.Build();
+        return
+            hasRead
+            && transaction.Compares.Count == 0
+            && transaction.Success.Any(one => one is PutOperation or DeleteOperation)
+            ? throw Transactions.TransactionErrors.WritesWithoutCondition()
+            : TransactAsync(transaction, null, cancellationToken);
     }
 
     /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>

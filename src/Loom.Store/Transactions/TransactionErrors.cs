@@ -19,6 +19,11 @@ internal static class TransactionErrors
             $"{what} reads the store, so the transaction may have to run again. Nothing was applied. Use CommitAsync in place of TransactAsync, or use PutIfUnchanged."
         );
 
+    public static InvalidOperationException WritesWithoutCondition() =>
+        new(
+            "The function of TransactAsync reads the store and writes without a condition, so it could undo another caller's write. Nothing was applied. Use CommitAsync, which protects reads, or add a condition with When."
+        );
+
     public static InvalidOperationException ConditionAfterOtherwise() =>
         new(
             "When was called after Otherwise, but conditions choose between both branches. Nothing was applied. Call When first, or put a transaction into the branch with Nested."

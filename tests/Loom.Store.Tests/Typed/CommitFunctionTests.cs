@@ -12,6 +12,23 @@ namespace Loom.Store.Tests.Typed;
 internal sealed class CommitFunctionTests
 {
     [Test]
+    public async Task TransactAsync_refuses_a_function_that_reads_and_writes_without_a_condition()
+    {
+        await using LoomTestStore test = new();
+        byte[] key = "n"u8.ToArray();
+        await test.Store.PutAsync("n", 1);
+        Assert.That(
+            async () => await test.Store.TransactAsync(t => t.Put("n", test.Store.Get<int>("n") + 1)),
+            Throws.InvalidOperationException.With.Message.Contains("Use CommitAsync")
+        );
+        await test.Store.TransactAsync(t => t.Put("other", 1));
+        await test.Store.TransactAsync(t =>
+            t.When(Conditions.ModRevision(key) == test.Store.Get(key)!.ModRevision).Put("n", 5)
+        );
+        Assert.That(test.Store.Get<int>("n"), Is.EqualTo(5));
+    }
+
+    [Test]
     public async Task An_async_function_is_committed_whole([Range(0, 5)] int way)
     {
         await using LoomTestStore test = new();
