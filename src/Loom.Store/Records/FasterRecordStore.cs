@@ -172,6 +172,7 @@ internal sealed class FasterRecordStore : IRecordStore
             PageBytes = from.PageBytes,
             SegmentBytes = from.SegmentBytes,
             FenceMilliseconds = options.FenceMilliseconds,
+            CloseMilliseconds = options.CloseMilliseconds,
             BeforeAllocate = options.BeforeAllocate,
         };
         string path = Path.Combine(directory, FileName);

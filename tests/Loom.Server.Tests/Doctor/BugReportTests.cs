@@ -216,6 +216,8 @@ internal sealed class BugReportTests
             Name = ServedCluster.Name(2),
             DataDirectory = cluster.At(ServedCluster.Name(2)),
             ClusterToken = Token,
+            // As on the nodes. By default an application keeps one hour.
+            AutoCompactionPeriod = TimeSpan.Zero,
             PasswordCost = 4,
             ElectionTimeout = TimeSpan.FromSeconds(3),
             RequestTimeout = TimeSpan.FromMinutes(1),
