@@ -25,6 +25,9 @@ public sealed class AutopilotTests
         using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-patience", "3s");
         using ScenarioWorkload workload = new(cluster, seed: 31);
         workload.Start();
+        await UntilAsync(cluster, "the members can mark stand-ins", async () =>
+            (await cluster.StatusAsync(cluster.Nodes[0]))?.FeatureLevel >= 7
+        );
         string before = await RolesAsync(cluster);
         LoomProcess leader = await cluster.LeaderAsync();
         foreach (LoomProcess node in cluster.In(leader.Datacenter))

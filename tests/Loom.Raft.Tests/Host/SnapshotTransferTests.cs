@@ -89,17 +89,20 @@ public sealed class SnapshotTransferTests
         await using RealCluster cluster = ThatTruncates();
         await cluster.StartAllAsync();
         string behind = await FallBehindAsync(cluster);
-        string leader = await cluster.LeaderAsync();
-        string other = cluster.List.Select(m => m.Name).Single(n => n != leader && n != behind);
-        ListMachine slow = cluster.Machine(other);
-        slow.OnChunk = static () => Thread.Sleep(50);
+
+        // The leader is the source if it is connected first, so both members are slow.
+        string[] sources = [.. cluster.List.Select(m => m.Name).Where(n => n != behind)];
+        ListMachine[] machines = [.. sources.Select(cluster.Machine)];
+        Array.ForEach(machines, machine => machine.OnChunk = static () => Thread.Sleep(50));
         await cluster.StartAsync(behind);
         await UntilAsync(() => cluster[behind].Status.Snapshot is { Bytes: > 0 });
-        Assert.That(cluster[behind].Status.Snapshot!.From, Is.EqualTo(cluster[other].Status.MemberId));
+        MemberId from = cluster[behind].Status.Snapshot!.From;
+        string other = sources.Single(n => cluster[n].Status.MemberId == from);
+        ListMachine slow = cluster.Machine(other);
         long start = Stopwatch.GetTimestamp();
         await cluster.StopAsync(source ? other : behind);
         Assert.That(Stopwatch.GetElapsedTime(start).TotalSeconds, Is.LessThan(20));
-        slow.OnChunk = null;
+        Array.ForEach(machines, machine => machine.OnChunk = null);
         if (source)
         {
             Assert.That(slow.OpenCaptures, Is.Zero, "the machine is closed only when nobody reads it");
@@ -141,6 +144,14 @@ public sealed class SnapshotTransferTests
             {
                 await Task.Delay(5);
             }
+        }
+
+        // Entries leave the log when a checkpoint is taken, and a busy disk takes long for one.
+        long written = cluster[leader].Status.CommitIndex;
+        CancellationToken limit = RealCluster.Soon();
+        while (cluster[leader].Status.CheckpointIndex <= written)
+        {
+            await cluster[leader].ProposeAsync(new byte[] { 2 }, limit);
         }
         return behind;
     }
