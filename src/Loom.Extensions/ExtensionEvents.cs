@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Extensions;
 
-/// <summary>The log events of this package (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of this package (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class ExtensionEvents
 {
     public static readonly EventId EntryNotExtended = new(6001, nameof(EntryNotExtended));

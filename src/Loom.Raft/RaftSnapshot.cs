@@ -39,7 +39,7 @@ public sealed class RaftSnapshot : IDisposable
 
     /// <summary>
     /// What the snapshot says of itself: ids, position, configuration, sessions, the application's header; with magic,
-    /// version and checksum (docs/data-files.md).
+    /// version and checksum (docs/contribute/data-files.md).
     /// </summary>
     public ReadOnlyMemory<byte> Manifest { get; }
 

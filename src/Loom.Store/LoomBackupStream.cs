@@ -6,7 +6,7 @@ using Loom.Store.State;
 namespace Loom.Store;
 
 /// <summary>
-/// A backup of a replica, to be read once from begin to end: an archive (docs/data-files.md) of the state at
+/// A backup of a replica, to be read once from begin to end: an archive (docs/contribute/data-files.md) of the state at
 /// <see cref="Revision"/>. It is made while it is read, one chunk in memory at a time, and the replica goes on
 /// meanwhile. It keeps history that compaction would free, for ten minutes at most, and one of two places: dispose of
 /// it soon. What was read of one that was not read to its end is no backup.

@@ -10,7 +10,7 @@ namespace Loom.Scenarios;
 
 /// <summary>
 /// Real processes in which every call that only Linux has would throw: they go the ways that they go on Windows
-/// (docs/windows-and-macos.md).
+/// (docs/embed/windows-and-macos.md).
 /// </summary>
 [NonParallelizable]
 [Category(Tier.Slow)]

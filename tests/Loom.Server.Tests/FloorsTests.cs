@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Loom.Server.Tests;
 
-/// <summary>A folder uses only folders that stand below it. The floors are read from docs/architecture.md, so what is printed there is what holds.</summary>
+/// <summary>A folder uses only folders that stand below it. The floors are read from docs/contribute/architecture.md, so what is printed there is what holds.</summary>
 public sealed class FloorsTests
 {
     private static readonly (string Project, Assembly Assembly)[] Projects =
@@ -24,8 +24,8 @@ public sealed class FloorsTests
         string[] floors = ReadFloors(project.Project);
         IReadOnlyList<TypeUse> uses = TypeUses.Of(project.Assembly);
         string[] folders = [.. uses.SelectMany(use => new[] { Name(use.Folder), Name(use.UsedFolder) }).Distinct()];
-        Assert.That(folders.Except(floors), Is.Empty, "folders without a floor in docs/architecture.md");
-        Assert.That(floors.Except(folders), Is.Empty, "floors in docs/architecture.md without a folder");
+        Assert.That(folders.Except(floors), Is.Empty, "folders without a floor in docs/contribute/architecture.md");
+        Assert.That(floors.Except(folders), Is.Empty, "floors in docs/contribute/architecture.md without a folder");
 
         // The list stands as a house does: the highest floor first.
         string[] broken =
@@ -44,7 +44,7 @@ public sealed class FloorsTests
     /// <summary>The first column of the table below the heading of a project.</summary>
     private static string[] ReadFloors(string project) =>
         [
-            .. File.ReadLines(Path.Combine(TestRun.Repository, "docs", "architecture.md"))
+            .. File.ReadLines(Path.Combine(TestRun.Repository, "docs", "contribute", "architecture.md"))
                 .SkipWhile(line => line != "### " + project)
                 .SkipWhile(line => !line.StartsWith("|---", StringComparison.Ordinal))
                 .Skip(1)

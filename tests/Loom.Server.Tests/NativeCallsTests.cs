@@ -4,8 +4,8 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests;
 
 /// <summary>
-/// What only Linux has stands in one file, behind a guard (docs/windows-and-macos.md). That the portable ways work is
-/// shown by PortableCallsTests of Loom.Scenarios.
+/// What only Linux has stands in one file, behind a guard (docs/embed/windows-and-macos.md). That the portable ways
+/// work is shown by PortableCallsTests of Loom.Scenarios.
 /// </summary>
 public sealed partial class NativeCallsTests
 {

@@ -15,8 +15,8 @@ namespace Loom.Simulation;
 internal sealed record MutationLine(string Name, ulong? Seed, string By);
 
 /// <summary>
-/// The mutations in the sources, each a switch that breaks exactly one rule of docs/protocol.md, and the committed
-/// table of how each is caught.
+/// The mutations in the sources, each a switch that breaks exactly one rule of docs/contribute/protocol.md, and the
+/// committed table of how each is caught.
 /// A mutation that survives is a hole in a checker.
 /// </summary>
 internal static partial class MutationTable

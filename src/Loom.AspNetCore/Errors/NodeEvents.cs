@@ -1,6 +1,6 @@
 namespace Loom.Server.Errors;
 
-/// <summary>The log events of the node (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of the node (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class NodeEvents
 {
     public static readonly EventId LoginRefused = new(5001, nameof(LoginRefused));

@@ -141,9 +141,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// This member's state as one archive (docs/data-files.md), made while it is sent; one blob is in memory at a time,
-    /// and who reads slowly slows only this call down. Like etcd's it is not linearizable, and a member without a
-    /// quorum gives what it has. Two at a time.
+    /// This member's state as one archive (docs/contribute/data-files.md), made while it is sent; one blob is in memory
+    /// at a time, and who reads slowly slows only this call down. Like etcd's it is not linearizable, and a member
+    /// without a quorum gives what it has. Two at a time.
     /// </summary>
     public override async Task Snapshot(
         Wire.SnapshotRequest request,

@@ -4,7 +4,7 @@ using Loom.Store;
 
 namespace Loom.AspNetCore.Page;
 
-/// <summary>Queues and jobs, read from this replica. Counts come from the keys of a queue (docs/jobs.md).</summary>
+/// <summary>Queues and jobs, read from this replica. Counts come from the keys of a queue (docs/embed/jobs.md).</summary>
 internal static class PageJobs
 {
     private const int Rows = 100;

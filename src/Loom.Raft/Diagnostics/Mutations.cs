@@ -2,7 +2,8 @@
 namespace Loom.Raft.Diagnostics;
 
 /// <summary>
-/// Switches that each break exactly one rule of docs/protocol.md, to prove that the simulator's checkers catch it.
+/// Switches that each break exactly one rule of docs/contribute/protocol.md, to prove that the simulator's checkers
+/// catch it.
 /// Only the simulation project defines LOOM_MUTATIONS; the shipped assemblies hold none of this.
 /// Use: <c>#if LOOM_MUTATIONS if (Mutations.On("L8-ack-before-flush")) … #endif</c>.
 /// </summary>

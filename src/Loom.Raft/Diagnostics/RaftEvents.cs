@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Diagnostics;
 
-/// <summary>The log events of the consensus layer (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of the consensus layer (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class RaftEvents
 {
     public static readonly EventId AddressTaken = new(2001, nameof(AddressTaken));

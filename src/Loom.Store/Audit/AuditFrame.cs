@@ -5,7 +5,8 @@ using Loom.Shared;
 namespace Loom.Store.Audit;
 
 /// <summary>
-/// A frame of a file of the feed, as it is read (docs/data-files.md). It holds a record, or it is a mark without one.
+/// A frame of a file of the feed, as it is read (docs/contribute/data-files.md). It holds a record, or it is a mark
+/// without one.
 /// Either says: the feed has no record between <see cref="Previous"/> and <see cref="At"/>. So whatever makes a
 /// frame go missing, the next one shows it.
 /// </summary>

@@ -8,7 +8,7 @@ namespace Loom.Store.Backups;
 
 /// <summary>
 /// The cipher of one encrypted backup. Behind a preamble of ours it is the STREAM construction, laid out as Tink's
-/// AES256_GCM_HKDF_1MB, with the preamble as associated data (docs/data-files.md).
+/// AES256_GCM_HKDF_1MB, with the preamble as associated data (docs/contribute/data-files.md).
 /// <code>
 ///  0 u32 magic "LMBE" | 4 u16 format = 1 | 6 u16 zero | 8 key id, 8 bytes | 16 u32 CRC-32C of bytes 0 to 15
 /// 20 u8 = 40 | 21 salt, 32 bytes | 53 nonce prefix, 7 bytes

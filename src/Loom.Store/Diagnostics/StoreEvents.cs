@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Diagnostics;
 
-/// <summary>The log events of the store (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of the store (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class StoreEvents
 {
     public static readonly EventId WriteReportFailed = new(3301, nameof(WriteReportFailed));

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// The events that only the journal gets, and not the log of the host (docs/logging.md). Users filter by them: never
-/// change or reuse an id.
+/// The events that only the journal gets, and not the log of the host (docs/reference/logging.md). Users filter by
+/// them: never change or reuse an id.
 /// </summary>
 internal static class JournalEvents
 {

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>The log events of workers (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of workers (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class JobEvents
 {
     public const string Category = "Loom.Store.Jobs";

@@ -3,8 +3,8 @@ using System.Text;
 namespace Loom.Store.Jobs;
 
 /// <summary>
-/// The keys of one queue, all under <c>loom/jobs/QUEUE/</c> (docs/jobs.md). Workers watch only <c>live/</c>, so payloads,
-/// progress and ended jobs cost them nothing.
+/// The keys of one queue, all under <c>loom/jobs/QUEUE/</c> (docs/embed/jobs.md). Workers watch only <c>live/</c>, so
+/// payloads, progress and ended jobs cost them nothing.
 /// </summary>
 internal sealed class JobKeys
 {

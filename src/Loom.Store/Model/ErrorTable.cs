@@ -1,7 +1,8 @@
 namespace Loom.Store.Model;
 
 /// <summary>
-/// Every error code with its cause and what to do. Exceptions, the command line and docs/errors.md are made from it.
+/// Every error code with its cause and what to do. Exceptions, the command line and docs/reference/errors.md are made
+/// from it.
 /// </summary>
 internal static class ErrorTable
 {

@@ -3,7 +3,7 @@ using Loom.Store.Model;
 
 namespace Loom.Store;
 
-/// <summary>What an error code means, and what to do: as <c>loom explain</c> and docs/errors.md show it.</summary>
+/// <summary>What an error code means, and what to do: as <c>loom explain</c> and docs/reference/errors.md show it.</summary>
 /// <param name="Code">The code.</param>
 /// <param name="Title">What happened, in a few words.</param>
 /// <param name="Cause">Why, in whole sentences.</param>

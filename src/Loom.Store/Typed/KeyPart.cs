@@ -3,7 +3,8 @@ using System.Globalization;
 namespace Loom.Store.Typed;
 
 /// <summary>
-/// One part of a key as text. This is a stored format (docs/records.md): a change here loses the records of users.
+/// One part of a key as text. This is a stored format (docs/embed/records.md): a change here loses the records of
+/// users.
 /// </summary>
 internal static class KeyPart
 {

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Shared;
 
-/// <summary>The log events of TLS files (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of TLS files (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class TlsEvents
 {
     public static readonly EventId CaRenewed = new(4001, nameof(CaRenewed));

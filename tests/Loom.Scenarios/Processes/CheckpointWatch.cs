@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Loom.Scenarios.Processes;
 
 /// <summary>
-/// What of a checkpoint is seen from outside (docs/data-files.md): record files grow, <c>checkpoint-INDEX.tmp</c> is
-/// written beside, renamed, and the oldest of three is deleted.
+/// What of a checkpoint is seen from outside (docs/contribute/data-files.md): record files grow,
+/// <c>checkpoint-INDEX.tmp</c> is written beside, renamed, and the oldest of three is deleted.
 /// Record files grow at no other time as long as little is written from one checkpoint to the next.
 /// </summary>
 internal sealed class CheckpointWatch(LoomProcess node)

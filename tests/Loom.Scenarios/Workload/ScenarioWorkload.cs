@@ -176,7 +176,7 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
     }
 
     /// <summary>
-    /// Only these say that nothing was applied (docs/etcd-compatibility.md); everything else may have been.
+    /// Only these say that nothing was applied (docs/reference/etcd-compatibility.md); everything else may have been.
     /// </summary>
     private static bool SaysNotApplied(RpcException e) =>
         e.Status.Detail is "etcdserver: leader changed" or "etcdserver: no leader" or "etcdserver: too many requests";

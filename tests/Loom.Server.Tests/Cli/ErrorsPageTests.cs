@@ -8,7 +8,8 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 /// <summary>
-/// docs/errors.md is the table of errors and nothing else. LOOM_RECORD=DIRECTORY writes the page as it should be.
+/// docs/reference/errors.md is the table of errors and nothing else. LOOM_RECORD=DIRECTORY writes the page as it should
+/// be.
 /// </summary>
 [TestFixture]
 internal sealed class ErrorsPageTests
@@ -38,7 +39,10 @@ internal sealed class ErrorsPageTests
             File.WriteAllText(Path.Combine(directory, "errors.md"), page);
         }
 
-        Assert.That(File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "errors.md")), Is.EqualTo(page));
+        Assert.That(
+            File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "reference", "errors.md")),
+            Is.EqualTo(page)
+        );
     }
 
     private static string Page()

@@ -6,7 +6,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Configuration;
 
 /// <summary>
-/// docs/flags.md is the table of settings and nothing else: every flag of etcd 3.4 and 3.5, and ours.
+/// docs/reference/flags.md is the table of settings and nothing else: every flag of etcd 3.4 and 3.5, and ours.
 /// LOOM_RECORD=DIRECTORY writes the page as it should be.
 /// </summary>
 [TestFixture]
@@ -38,7 +38,10 @@ internal sealed class FlagsPageTests
             File.WriteAllText(Path.Combine(directory, "flags.md"), page);
         }
 
-        Assert.That(File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "flags.md")), Is.EqualTo(page));
+        Assert.That(
+            File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "reference", "flags.md")),
+            Is.EqualTo(page)
+        );
     }
 
     private static string Page()

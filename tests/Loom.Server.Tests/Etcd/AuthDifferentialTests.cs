@@ -12,7 +12,7 @@ namespace Loom.Server.Tests.Etcd;
 /// Goal: who may do what is as in etcd, in combinations that nobody thought of. Method: the same random calls of
 /// several users, among them those that change users and roles, at a real etcd 3.4.23 and at the node; every answer and
 /// error is compared, and the hash of the history at the end. Left out is what the two do differently by choice
-/// (docs/etcd-compatibility.md).
+/// (docs/reference/etcd-compatibility.md).
 /// </summary>
 [TestFixture]
 internal sealed class AuthDifferentialTests

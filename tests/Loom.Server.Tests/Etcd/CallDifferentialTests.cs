@@ -55,8 +55,8 @@ internal sealed class CallDifferentialTests
     }
 
     /// <summary>
-    /// Where etcd 3.4 and late 3.5 differ, by docs/etcd-compatibility.md: HashKV at the compacted revision is refused
-    /// by the first and answered by the second, and by us.
+    /// Where etcd 3.4 and late 3.5 differ, by docs/reference/etcd-compatibility.md: HashKV at the compacted revision is
+    /// refused by the first and answered by the second, and by us.
     /// </summary>
     private static bool Deviates(IMessage request, long compacted) =>
         request is HashKVRequest { Revision: > 0 } hash && hash.Revision == compacted;

@@ -10,7 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Server.Tests.Mapping;
 
-/// <summary>Goal: <c>loom</c> and etcdctl reach a cluster of three web applications, written as docs/serving.md shows.</summary>
+/// <summary>Goal: <c>loom</c> and etcdctl reach a cluster of three web applications, written as docs/embed/serving.md shows.</summary>
 [TestFixture]
 internal sealed class EmbeddedClusterTests
 {
@@ -127,7 +127,7 @@ internal sealed class EmbeddedClusterTests
 
     internal static void RequireOnPage(string sample, [CallerFilePath] string file = "")
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "serving.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "serving.md"));
         string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
         string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
         Assert.That(Lines(onPage), Is.EqualTo(Lines(here)));

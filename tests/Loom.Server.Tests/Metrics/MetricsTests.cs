@@ -19,7 +19,7 @@ internal sealed partial class MetricsTests
 {
     /// <summary>
     /// Names that the alerts and dashboards of etcd's mixin use, but for three that this node does not have: see
-    /// docs/etcd-compatibility.md.
+    /// docs/reference/etcd-compatibility.md.
     /// </summary>
     private static readonly string[] Mixin =
     [

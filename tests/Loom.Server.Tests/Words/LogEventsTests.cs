@@ -3,7 +3,7 @@ using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Words;
 
-/// <summary>Goal: users can filter the log by ids, and docs/logging.md tells them what each one means.</summary>
+/// <summary>Goal: users can filter the log by ids, and docs/reference/logging.md tells them what each one means.</summary>
 public sealed partial class LogEventsTests
 {
     private static readonly (string File, string Text)[] Sources =
@@ -36,7 +36,7 @@ public sealed partial class LogEventsTests
             from call in Call().Matches(source.Text)
             where call.Groups["name"].Success
             select $"| {ids[call.Groups["name"].Value]} | {call.Groups["name"]} | {call.Groups["level"]} |";
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "logging.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "reference", "logging.md"));
 
         Assert.That(ids.Values, Is.Not.Empty.And.Unique);
         Assert.That(Row().Matches(page).Select(row => row.Value), Is.EquivalentTo(written.Distinct()));

@@ -72,8 +72,8 @@ public sealed partial class PagesTests
     }
 
     /// <summary>Written as Folder/Type, with the project before it where that is not clear.</summary>
-    [TestCase("docs/architecture.md")]
-    [TestCase("docs/data-files.md")]
+    [TestCase("docs/contribute/architecture.md")]
+    [TestCase("docs/contribute/data-files.md")]
     public void Source_files_that_a_page_names_exist(string page)
     {
         string[] sources = [.. WordsTests.Files("src", "*.cs")];

@@ -3,13 +3,13 @@ using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Words;
 
-/// <summary>docs/promises.md names a test for each sentence that promises something.</summary>
+/// <summary>docs/contribute/promises.md names a test for each sentence that promises something.</summary>
 public sealed partial class PromisesTests
 {
-    private static readonly string Page = Read("docs/promises.md");
+    private static readonly string Page = Read("docs/contribute/promises.md");
 
     [TestCase("README.md", "Guarantees")]
-    [TestCase("docs/architecture.md", "What Loom promises")]
+    [TestCase("docs/contribute/architecture.md", "What Loom promises")]
     public void Each_sentence_has_a_row_with_a_test(string file, string heading)
     {
         string section = Read(file).Split($"\n## {heading}\n")[1].Split("\n## ")[0];

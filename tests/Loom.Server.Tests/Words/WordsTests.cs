@@ -11,10 +11,10 @@ public sealed partial class WordsTests
     /// <summary>Pages for engineers, who have the rules at hand.</summary>
     private static readonly string[] PagesWithRules =
     [
-        "docs/protocol.md",
-        "docs/architecture.md",
-        "docs/reliability.md",
-        "docs/promises.md",
+        "docs/contribute/protocol.md",
+        "docs/contribute/architecture.md",
+        "docs/contribute/reliability.md",
+        "docs/contribute/promises.md",
         "docs/decisions/",
     ];
 
@@ -85,7 +85,7 @@ public sealed partial class WordsTests
     [GeneratedRegex(@"\b(somebody|whoever|nobody|anybody)\b", RegexOptions.IgnoreCase)]
     private static partial Regex NeverRight();
 
-    /// <summary>The name of a rule of docs/protocol.md, such as L9.</summary>
+    /// <summary>The name of a rule of docs/contribute/protocol.md, such as L9.</summary>
     [GeneratedRegex(@"(?<![\w:./-])[TLEPSRGWAFND]\d{1,2}\b(?![\w./-])")]
     private static partial Regex RuleCode();
 

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Loom.Simulation.Engine;
 
 /// <summary>
-/// What happened, as a rolling hash (two runs of a seed must agree on it, section V of docs/protocol.md) and as the
-/// last lines for whoever has to understand a failure.
+/// What happened, as a rolling hash (two runs of a seed must agree on it, section V of docs/contribute/protocol.md) and
+/// as the last lines for whoever has to understand a failure.
 /// A line is four numbers and a constant text, formatted only when it is shown: tracing must not be what a simulation
 /// spends its time on.
 /// </summary>

@@ -18,7 +18,8 @@ internal sealed class SegmentCipherTests
     private static readonly byte[] Text = Pattern(3_500_000);
 
     /// <summary>
-    /// The hashes come from a second implementation of docs/data-files.md, in Python with the package cryptography.
+    /// The hashes come from a second implementation of docs/contribute/data-files.md, in Python with the package
+    /// cryptography.
     /// The lengths: nothing, one full segment, one byte more, and three segments.
     /// </summary>
     [TestCase(0, "9a40eb02a5410d23c653f41bd1956e32d3bad88da26e6f822505dcd0e2ff4a7f")]

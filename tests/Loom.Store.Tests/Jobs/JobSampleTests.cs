@@ -7,7 +7,7 @@ using static Loom.Store.Tests.Jobs.JobTesting;
 
 namespace Loom.Store.Tests.Jobs;
 
-/// <summary>The samples of docs/jobs.md, compiled and run.</summary>
+/// <summary>The samples of docs/embed/jobs.md, compiled and run.</summary>
 internal sealed class JobSampleTests
 {
     [Test]
@@ -129,7 +129,7 @@ internal sealed class JobSampleTests
     )
     {
         string page = File.ReadAllText(
-            Path.Combine(TestRun.Repository, sample == "readme" ? "README.md" : "docs/jobs.md")
+            Path.Combine(TestRun.Repository, sample == "readme" ? "README.md" : "docs/embed/jobs.md")
         );
         string here = File.ReadAllText(
             Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Jobs/JobSampleTests.cs")

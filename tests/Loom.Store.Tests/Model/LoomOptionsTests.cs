@@ -34,13 +34,16 @@ internal sealed class LoomOptionsTests
             File.WriteAllText(Path.Combine(directory, "options.md"), page);
         }
 
-        Assert.That(File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "options.md")), Is.EqualTo(page));
+        Assert.That(
+            File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "reference", "options.md")),
+            Is.EqualTo(page)
+        );
     }
 
     private static string Page()
     {
         StringBuilder text = new(
-            "# Options of the library\n\nThe properties of `LoomOptions`, which are also the keys of [configuration](embed/settings.md). A node has flags for most of them: [flags.md](flags.md). Made from the tables in `src/Shared/Options`.\n\nConfiguration takes durations as `5s`, `100ms` or `00:00:05`, and bytes as a plain number.\n\n| option | default | allowed | what it is |\n|---|---|---|---|\n"
+            "# Options of the library\n\nThe properties of `LoomOptions`, which are also the keys of [configuration](../embed/settings.md). A node has flags for most of them: [flags.md](flags.md). Made from the tables in `src/Shared/Options`.\n\nConfiguration takes durations as `5s`, `100ms` or `00:00:05`, and bytes as a plain number.\n\n| option | default | allowed | what it is |\n|---|---|---|---|\n"
         );
         foreach (OptionEntry entry in Options)
         {

@@ -7,7 +7,7 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Testing;
 
-/// <summary>The samples of docs/testing.md, compiled and run; the page must hold the very lines between the marks.</summary>
+/// <summary>The samples of docs/embed/testing.md, compiled and run; the page must hold the very lines between the marks.</summary>
 internal sealed class TestingSampleTests
 {
     [Test]
@@ -105,7 +105,7 @@ internal sealed class TestingSampleTests
 
     private static void RequireOnPage(string sample, [CallerFilePath] string file = "")
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/testing.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/embed/testing.md"));
         string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
         string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
         Assert.That(EmbeddingSampleTests.Lines(onPage), Is.EqualTo(EmbeddingSampleTests.Lines(here)));

@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Typed;
 
-/// <summary>The samples of docs/records.md, compiled and run. The page must hold the very lines between the marks.</summary>
+/// <summary>The samples of docs/embed/records.md, compiled and run. The page must hold the very lines between the marks.</summary>
 internal sealed partial class RecordsSampleTests
 {
     [Test]
@@ -94,7 +94,7 @@ internal sealed partial class RecordsSampleTests
     [Test]
     public void The_page_holds_these_very_lines()
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/records.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/embed/records.md"));
         string here = File.ReadAllText(
             Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Typed/RecordsSampleTests.cs")
         );

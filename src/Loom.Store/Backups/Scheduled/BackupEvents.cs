@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Backups;
 
-/// <summary>The log events of scheduled backups (docs/logging.md). Users filter by them: never change or reuse an id.</summary>
+/// <summary>Log events of scheduled backups (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class BackupEvents
 {
     public const string Category = "Loom.Store.Backups";

@@ -4,13 +4,13 @@ using NUnit.Framework;
 
 namespace Loom.Packages.Tests.Support;
 
-/// <summary>Goal: all code of docs/aspnetcore.md is compiled and run. Method: it stands between marks in these tests.</summary>
+/// <summary>Goal: all code of docs/embed/aspnetcore.md is compiled and run. Method: it stands between marks in these tests.</summary>
 internal sealed partial class SamplesTests
 {
     [Test]
     public void Each_sample_of_the_page_stands_in_a_test()
     {
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "aspnetcore.md"));
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "aspnetcore.md"));
         string sources = string.Concat(
             Directory
                 .EnumerateFiles(
