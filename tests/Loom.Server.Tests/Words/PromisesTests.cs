@@ -3,10 +3,11 @@ using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Words;
 
-/// <summary>docs/contribute/promises.md names a test for each sentence that promises something.</summary>
+/// <summary>Each promise of promises.md and each rule of protocol.md names its tests, and these exist.</summary>
 public sealed partial class PromisesTests
 {
     private static readonly string Page = Read("docs/contribute/promises.md");
+    private static readonly string Protocol = Read("docs/contribute/protocol.md");
 
     [TestCase("README.md", "Guarantees")]
     [TestCase("docs/contribute/architecture.md", "What Loom promises")]
@@ -31,20 +32,56 @@ public sealed partial class PromisesTests
         );
     }
 
-    [Test]
-    public void Each_named_test_exists()
+    [TestCase("docs/contribute/promises.md")]
+    [TestCase("docs/contribute/protocol.md")]
+    public void Each_named_test_exists(string page)
     {
         ILookup<string?, string> sources = WordsTests
             .Files("tests", "*Tests.cs")
             .ToLookup(Path.GetFileNameWithoutExtension);
         IEnumerable<string> missing = TestName()
-            .Matches(Page)
+            .Matches(Read(page))
             .Where(name =>
-                !sources[name.Groups[1].Value]
-                    .Any(file => Read(file).Contains($" {name.Groups[2].Value}(", StringComparison.Ordinal))
+                !sources[name.Groups["class"].Value]
+                    .Any(file =>
+                        name.Groups["method"] is not { Success: true } method
+                        || Read(file).Contains($" {method.Value}(", StringComparison.Ordinal)
+                    )
             )
             .Select(name => name.Value);
         Assert.That(missing, Is.Empty);
+    }
+
+    /// <summary>The simulator's own tests compare mutations.txt with the sources.</summary>
+    [Test]
+    public void The_protocol_names_exactly_the_mutations_that_exist()
+    {
+        IEnumerable<string> existing = Read("tests/Loom.Simulation/mutations.txt")
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(line => !line.StartsWith('#'))
+            .Select(line => line.Split(" |")[0]);
+        Assert.That(MutationName().Matches(Protocol).Select(name => name.Groups[1].Value), Is.EquivalentTo(existing));
+    }
+
+    [Test]
+    public void Each_transcript_that_the_protocol_names_exists()
+    {
+        string[] named = [.. TranscriptName().Matches(Protocol).Select(name => name.Groups[1].Value).Distinct()];
+        Assert.That(named, Is.Not.Empty);
+        Assert.That(named.Except(WordsTests.Files("tests", "*.txt").Select(Path.GetFileName)), Is.Empty);
+    }
+
+    [Test]
+    public void Each_rule_says_what_fails_without_it_and_what_checks_it()
+    {
+        string[] rules = Protocol.Split("\n### ")[1..];
+        Assert.That(rules, Is.Not.Empty);
+        IEnumerable<string> lacking = rules
+            .Where(rule => !Has(rule, "Without it:") || !(Has(rule, "Checked by:") || Has(rule, "(not built yet)")))
+            .Select(rule => rule.Split('\n')[0]);
+        Assert.That(lacking, Is.Empty);
+
+        static bool Has(string rule, string mark) => rule.Contains($"\n**{mark}**", StringComparison.Ordinal);
     }
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(TestRun.Repository, file));
@@ -52,6 +89,12 @@ public sealed partial class PromisesTests
     [GeneratedRegex(@"(?<=\.) ")]
     private static partial Regex SentenceEnd();
 
-    [GeneratedRegex(@"`(\w+Tests)\.(\w+)`")]
+    [GeneratedRegex(@"`(?<class>\w+Tests)(\.(?<method>\w+))?`")]
     private static partial Regex TestName();
+
+    [GeneratedRegex(@"`([A-Z]\d*(-[a-z]+)+)`")]
+    private static partial Regex MutationName();
+
+    [GeneratedRegex(@"`([a-z][\w-]*\.txt)`")]
+    private static partial Regex TranscriptName();
 }
