@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.ComponentModel;
+using Loom.Raft;
 
 namespace Loom.Store;
 
@@ -78,7 +79,7 @@ public interface ILoomStore : IAsyncDisposable
     /// <param name="value">The value is appended here. Nothing is written if the key is missing or the read fails.</param>
     /// <param name="modRevision">The revision that wrote the value; 0 if the key is missing.</param>
     /// <returns>Whether the key exists.</returns>
-    bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out long modRevision);
+    bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out Revision modRevision);
 
     /// <summary>Reads with the given consistency.</summary>
     ValueTask<KeyValue?> GetAsync(
@@ -116,11 +117,11 @@ public interface ILoomStore : IAsyncDisposable
     ValueTask<HashResult> HashAsync(Revision revision = default, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Hands leadership to another voter (E6): the one with this id, or with 0 the one that holds most of the log. Only
+    /// Hands leadership to another voter (E6): the one with this id, or by default the one that holds most of the log. Only
     /// on the leader. Completes when another member leads; fails when it did not come to that within
     /// <see cref="LoomOptions.RequestTimeout"/>. Cancelling stops the waiting, not the hand-over.
     /// </summary>
-    ValueTask TransferLeadershipAsync(ulong target = 0, CancellationToken cancellationToken = default);
+    ValueTask TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Watches a key or range on this replica: what was applied here from <paramref name="from"/> on, or after the call
@@ -171,12 +172,16 @@ public interface ILoomStore : IAsyncDisposable
     /// becomes of its cause. One that is active already stays as it is.
     /// The active ones are in <see cref="LoomStatus.Alarms"/>. Admitted whatever alarm is active.
     /// </summary>
-    ValueTask<AlarmResult> RaiseAlarmAsync(AlarmKind kind, ulong member, CancellationToken cancellationToken = default);
+    ValueTask<AlarmResult> RaiseAlarmAsync(
+        AlarmKind kind,
+        MemberId member,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>Disarms an alarm. If its cause is still there, the member raises it again.</summary>
     ValueTask<AlarmResult> DisarmAlarmAsync(
         AlarmKind kind,
-        ulong member,
+        MemberId member,
         CancellationToken cancellationToken = default
     );
 

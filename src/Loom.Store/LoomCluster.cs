@@ -85,28 +85,26 @@ public sealed partial class LoomCluster
     }
 
     /// <summary>Makes a learner or a standby a voter. It must hold nearly all that the leader holds.</summary>
-    public async ValueTask PromoteAsync(ulong member, CancellationToken cancellationToken = default) =>
-        await ChangeAsync(new([MemberStep.Promote(new MemberId(member))]), cancellationToken).ConfigureAwait(false);
+    public async ValueTask PromoteAsync(MemberId member, CancellationToken cancellationToken = default) =>
+        await ChangeAsync(new([MemberStep.Promote(member)]), cancellationToken).ConfigureAwait(false);
 
     /// <summary>Makes a voter a standby: it goes on serving reads, and does not count any more.</summary>
-    public async ValueTask DemoteAsync(ulong member, CancellationToken cancellationToken = default) =>
-        await ChangeAsync(new([MemberStep.Demote(new MemberId(member))]), cancellationToken).ConfigureAwait(false);
+    public async ValueTask DemoteAsync(MemberId member, CancellationToken cancellationToken = default) =>
+        await ChangeAsync(new([MemberStep.Demote(member)]), cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Takes a member out. It learns of it and stops; its data directory cannot be used in this cluster any more. A
     /// leader hands over leadership first.
     /// </summary>
-    public async ValueTask RemoveAsync(ulong member, CancellationToken cancellationToken = default) =>
-        await ChangeAsync(new([MemberStep.Remove(new MemberId(member))]), cancellationToken).ConfigureAwait(false);
+    public async ValueTask RemoveAsync(MemberId member, CancellationToken cancellationToken = default) =>
+        await ChangeAsync(new([MemberStep.Remove(member)]), cancellationToken).ConfigureAwait(false);
 
     /// <summary>Says where the other members reach a member from now on.</summary>
     public async ValueTask UpdateAsync(
-        ulong member,
+        MemberId member,
         IReadOnlyList<string> peerUrls,
         CancellationToken cancellationToken = default
-    ) =>
-        await ChangeAsync(new([MemberStep.Update(new MemberId(member), peerUrls)]), cancellationToken)
-            .ConfigureAwait(false);
+    ) => await ChangeAsync(new([MemberStep.Update(member, peerUrls)]), cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Makes several changes in one step, such as a promotion and a removal, and returns the members then.

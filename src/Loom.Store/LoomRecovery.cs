@@ -221,7 +221,7 @@ public static class LoomRecovery
 
     private static bool IsOf(LoomBackupReport saved, RaftReplay replay) =>
         saved.ClusterId == replay.ClusterId
-        && saved.Source == replay.Member.Value
+        && saved.Source == replay.Member
         && saved.Index == replay.LastIndex
         && saved.Term == replay.LastTerm;
 

@@ -18,10 +18,10 @@ public sealed record LoomRestoreReport
     public required Configuration Members { get; init; }
 
     /// <summary>Revision with which it begins.</summary>
-    public required long Revision { get; init; }
+    public required Revision Revision { get; init; }
 
     /// <summary>Its compacted revision, -1: never compacted.</summary>
-    public required long CompactRevision { get; init; }
+    public required Revision CompactRevision { get; init; }
 
     /// <summary>Its epoch.</summary>
     public required long Epoch { get; init; }

@@ -41,7 +41,10 @@ public sealed partial class LoomStore
     }
 
     /// <inheritdoc/>
-    public async ValueTask TransferLeadershipAsync(ulong target = 0, CancellationToken cancellationToken = default)
+    public async ValueTask TransferLeadershipAsync(
+        MemberId target = default,
+        CancellationToken cancellationToken = default
+    )
     {
         Access.ThrowIfClosed();
         if (!Access.Trusts)
@@ -51,20 +54,20 @@ public sealed partial class LoomStore
             await Access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
         }
 
-        await Replica.TransferLeadershipAsync(new MemberId(target), cancellationToken).ConfigureAwait(false);
+        await Replica.TransferLeadershipAsync(target, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
     public ValueTask<AlarmResult> RaiseAlarmAsync(
         AlarmKind kind,
-        ulong member,
+        MemberId member,
         CancellationToken cancellationToken = default
     ) => AlarmAsync(new AlarmCommand(Raises: true, new Alarm(kind, member)), cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<AlarmResult> DisarmAlarmAsync(
         AlarmKind kind,
-        ulong member,
+        MemberId member,
         CancellationToken cancellationToken = default
     ) => AlarmAsync(new AlarmCommand(Raises: false, new Alarm(kind, member)), cancellationToken);
 

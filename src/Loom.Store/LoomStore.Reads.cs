@@ -30,15 +30,15 @@ public sealed partial class LoomStore
     }
 
     /// <inheritdoc/>
-    public bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out long modRevision)
+    public bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out Revision modRevision)
     {
         ArgumentNullException.ThrowIfNull(value);
         CallerAccess caller = AccessForGet(key);
         hasRead = true;
-        modRevision = 0;
+        modRevision = default;
         if (caller.Trusts && TransactionReads.Current is null)
         {
-            modRevision = caller.Replica.Reads.CopyValue(key.Span, value);
+            modRevision = new Revision(caller.Replica.Reads.CopyValue(key.Span, value));
         }
         else if (Get(key) is { } judged)
         {
@@ -46,7 +46,7 @@ public sealed partial class LoomStore
             modRevision = judged.ModRevision;
         }
 
-        return modRevision != 0;
+        return modRevision != default;
     }
 
     /// <inheritdoc/>

@@ -86,7 +86,7 @@ internal sealed class TransactionReads(ILoomStore store)
         lock (Gate)
         {
             Begin(source);
-            RangeQuery query = new(KeyRange.Single(key)) { Revision = Revision };
+            RangeQuery query = new(KeyRange.Single(key)) { Revision = new Revision(Revision) };
 
             // Most reads come before all writes, and need no merging.
             bool isStored = Writes.Count == 0;
@@ -107,22 +107,20 @@ internal sealed class TransactionReads(ILoomStore store)
         lock (Gate)
         {
             Begin(source);
-            if (query.Revision > 0 && Revision == 0)
+            if (query.Revision.Number > 0 && Revision == 0)
             {
                 Revision = Fetch(source, new(KeyRange.Single(query.Range.Start)) { CountOnly = true }).Revision.Number;
             }
 
             // History cannot change, so it needs no condition.
-            return query.Revision > Revision ? throw TransactionErrors.Unprotected("a read of a later revision")
-                : query.Revision > 0 && query.Revision < Revision ? Fetch(source, query)
+            return query.Revision.Number > Revision ? throw TransactionErrors.Unprotected("a read of a later revision")
+                : query.Revision.Number > 0 && query.Revision.Number < Revision ? Fetch(source, query)
                 : IsInKeyOrder(query) ? Read(source, query)
                 : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
         }
     }
 
-    private static bool IsInKeyOrder(RangeQuery query) =>
-        query.SortTarget == SortTarget.Key
-        && (query.MinModRevision | query.MaxModRevision | query.MinCreateRevision | query.MaxCreateRevision) == 0;
+    private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
 
     private static RangeResult Fetch(ILoomStore source, RangeQuery query)
     {
@@ -188,7 +186,7 @@ internal sealed class TransactionReads(ILoomStore store)
             source,
             query with
             {
-                Revision = Revision,
+                Revision = new Revision(Revision),
                 Limit = limit,
                 CountOnly = false,
                 KeysOnly = query.KeysOnly || query.CountOnly,

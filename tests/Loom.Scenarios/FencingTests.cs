@@ -295,7 +295,7 @@ public sealed class FencingTests
                     {
                         writes.Add(
                             new Write(
-                                change.Pair.ModRevision,
+                                change.Pair.ModRevision.Number,
                                 long.Parse(words[0], CultureInfo.InvariantCulture),
                                 words[1]
                             )

@@ -147,7 +147,10 @@ public sealed class ScheduledBackupTests
 
         Assert.That(node.Output(), Does.Contain("No space left"));
         Assert.That(Files("*.backup"), Is.EqualTo(before).And.Length.EqualTo(1));
-        Assert.That(LoomBackup.TestRestore(before[0], LoomBackupKeys.Load(KeyFile)).Revision, Is.LessThan(revision));
+        Assert.That(
+            LoomBackup.TestRestore(before[0], LoomBackupKeys.Load(KeyFile)).Revision.Number,
+            Is.LessThan(revision)
+        );
 
         revision = await FillAsync(cluster, megabytes: 1);
         disk.Free();

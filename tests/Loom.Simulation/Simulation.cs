@@ -395,11 +395,11 @@ internal sealed class Simulation
         {
             List<Effect> effects = [];
             Dictionary<int, long> now = [];
-            foreach (KeyValue pair in member.Range(new RangeQuery(all) { Revision = revision }).Pairs)
+            foreach (KeyValue pair in member.Range(new RangeQuery(all) { Revision = new Revision(revision) }).Pairs)
             {
                 int key = Workload.KeyOf(pair.Key.Span);
-                now[key] = pair.ModRevision;
-                if (pair.ModRevision == revision)
+                now[key] = pair.ModRevision.Number;
+                if (pair.ModRevision.Number == revision)
                 {
                     effects.Add(new(key, Workload.ValueOf(pair.Value.Span)));
                 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.Raft;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
@@ -30,7 +31,7 @@ internal sealed class DisposedStoreTests
         ["grant"] = store => store.Leases.GrantAsync(Patience).AsTask(),
         ["renew"] = store => store.Leases.KeepAliveAsync(1).AsTask(),
         ["role"] = store => store.Auth.AddRoleAsync("team").AsTask(),
-        ["member"] = store => store.Cluster.RemoveAsync(7).AsTask(),
+        ["member"] = store => store.Cluster.RemoveAsync(new MemberId(7)).AsTask(),
         ["lock"] = store => new LoomLock(store, "jobs").AcquireAsync().AsTask(),
     };
 

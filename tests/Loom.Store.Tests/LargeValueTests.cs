@@ -43,7 +43,7 @@ internal sealed class LargeValueTests
                 // So that large values came through the member that leads and through one that passes them on. The
                 // other's own callers may write 1.5 MiB only.
                 LoomStore leader = stores.First(store => store.Status.Raft.Role == NodeRole.Leader);
-                await leader.TransferLeadershipAsync(stores[leader == stores[0] ? 1 : 0].Status.Raft.MemberId.Value);
+                await leader.TransferLeadershipAsync(stores[leader == stores[0] ? 1 : 0].Status.Raft.MemberId);
             }
 
             at = await stores[0].PutAsync(Hot, Value(i));

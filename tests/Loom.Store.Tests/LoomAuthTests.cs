@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
@@ -72,7 +73,7 @@ internal sealed class LoomAuthTests
             Throws.TypeOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
         );
         Assert.That(ann.TryGet(B("a/2"), value, out _), Is.False);
-        Assert.That(ann.TryGet(B("a/1"), value, out long revision), Is.True);
+        Assert.That(ann.TryGet(B("a/1"), value, out Revision revision), Is.True);
         Assert.That(value.WrittenSpan.ToArray(), Is.EqualTo(B("x")));
         Assert.That(revision, Is.EqualTo(store.Get(B("a/1"))!.ModRevision));
     }
@@ -257,8 +258,8 @@ internal sealed class LoomAuthTests
         await DeniedAsync(() => ann.CompactAsync(new Revision(2)));
         await DeniedAsync(() => ann.HashAsync());
         await DeniedAsync(() => ann.OpenBackupAsync());
-        await DeniedAsync(() => ann.RaiseAlarmAsync(AlarmKind.NoSpace, 1));
-        await DeniedAsync(() => ann.DisarmAlarmAsync(AlarmKind.NoSpace, 1));
+        await DeniedAsync(() => ann.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
+        await DeniedAsync(() => ann.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
         await DeniedAsync(async () =>
         {
             await ann.TransferLeadershipAsync();

@@ -80,7 +80,7 @@ internal sealed class LoomBackupTests
         Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.TargetExists));
         Assert.That(await File.ReadAllTextAsync(file), Is.EqualTo("precious"));
         await LoomBackup.SaveAsync(new MemoryStream(await ArchiveAsync()), file, overwrite: true);
-        Assert.That(LoomBackup.Verify(file).Revision, Is.EqualTo(2));
+        Assert.That(LoomBackup.Verify(file).Revision.Number, Is.EqualTo(2));
         Assert.That(Names(), Is.EqualTo((string[])["backup"]));
     }
 
@@ -116,7 +116,7 @@ internal sealed class LoomBackupTests
         await begun.Task;
         await Assert.ThrowsAsync<IOException>(() => LoomBackup.SaveAsync(new MemoryStream(archive), file));
         go.SetResult();
-        Assert.That((await first).Revision, Is.EqualTo(2));
+        Assert.That((await first).Revision.Number, Is.EqualTo(2));
     }
 
     /// <summary>
@@ -143,9 +143,13 @@ internal sealed class LoomBackupTests
             string name = $"{file}-{round}";
             await using LoomBackupStream backup = await store.OpenBackupAsync();
             LoomBackupReport report = await LoomBackup.SaveAsync(new Slow(backup), name);
-            Assert.That(report.Revision, Is.EqualTo(backup.Revision.Number));
+            Assert.That(report.Revision, Is.EqualTo(backup.Revision));
             HashResult there = await store.HashAsync(backup.Revision);
-            Assert.That(RestoredState.HashOf(name, there.HashRevision), Is.EqualTo(there.Hash), $"round {round}");
+            Assert.That(
+                RestoredState.HashOf(name, there.HashRevision.Number),
+                Is.EqualTo(there.Hash),
+                $"round {round}"
+            );
         }
 
         await end.CancelAsync();

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -41,7 +42,7 @@ internal sealed class LoomRestoreTests
         );
         await using LoomStore restored = await OpenAsync(One("new"));
         Assert.That(await restored.HashAsync(), Is.EqualTo(hash));
-        Assert.That((await restored.HashAsync(new Revision(older.HashRevision))).Hash, Is.EqualTo(older.Hash));
+        Assert.That((await restored.HashAsync(older.HashRevision)).Hash, Is.EqualTo(older.Hash));
         Assert.That(
             restored.Status,
             Has.Property("Epoch")
@@ -51,7 +52,7 @@ internal sealed class LoomRestoreTests
                 .And.Property("CompactRevision")
                 .EqualTo(hash.CompactRevision)
         );
-        Assert.That(report.Revision, Is.EqualTo(hash.Revision.Number));
+        Assert.That(report.Revision, Is.EqualTo(hash.Revision));
     }
 
     [Test]
@@ -69,9 +70,9 @@ internal sealed class LoomRestoreTests
         }
 
         LoomRestoreReport report = LoomBackup.Restore(file, One("new"));
-        Assert.That(report.Revision, Is.EqualTo(hash.Revision.Number + 1_000_000_000));
+        Assert.That(report.Revision.Number, Is.EqualTo(hash.Revision.Number + 1_000_000_000));
         await using LoomStore restored = await OpenAsync(One("new"));
-        Assert.That(restored.Status.Revision.Number, Is.EqualTo(report.Revision));
+        Assert.That(restored.Status.Revision, Is.EqualTo(report.Revision));
         Assert.That(restored.Status.CompactRevision, Is.EqualTo(report.Revision));
         Assert.That(
             Pairs(restored).Select(Text),
@@ -84,16 +85,19 @@ internal sealed class LoomRestoreTests
             "what a compaction at the backup's revision leaves"
         );
         LoomException compacted = Assert.Throws<LoomException>(() =>
-            restored.Range(new RangeQuery(KeyRange.All) { Revision = hash.Revision.Number })
+            restored.Range(new RangeQuery(KeyRange.All) { Revision = hash.Revision })
         )!;
         Assert.That(compacted.Code, Is.EqualTo(LoomErrorCode.Compacted));
         Assert.That(
             (await restored.PutAsync("key-0001"u8.ToArray(), "new"u8.ToArray())).Number,
-            Is.EqualTo(report.Revision + 1)
+            Is.EqualTo(report.Revision.Number + 1)
         );
         KeyValue changed = restored.Get("key-0001"u8.ToArray())!;
         KeyValue before = pairs.Single(p => p.Key.Span.SequenceEqual("key-0001"u8));
-        Assert.That((changed.Version, changed.CreateRevision), Is.EqualTo((before.Version + 1, before.CreateRevision)));
+        Assert.That(
+            (changed.Version, changed.CreateRevision.Number),
+            Is.EqualTo((before.Version + 1, before.CreateRevision.Number))
+        );
     }
 
     [Test]
@@ -138,7 +142,7 @@ internal sealed class LoomRestoreTests
         await using (LoomStore old = await OpenAsync(One("old")))
         {
             await old.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
-            await old.RaiseAlarmAsync(AlarmKind.Corrupt, 7);
+            await old.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
             await BackUpAsync(old);
         }
 
@@ -156,7 +160,7 @@ internal sealed class LoomRestoreTests
         Assert.That(
             report,
             Has.Property("Revision")
-                .EqualTo(1_000_000_002)
+                .EqualTo(new Revision(1_000_000_002))
                 .And.Property("Epoch")
                 .EqualTo(1)
                 .And.Property("Records")

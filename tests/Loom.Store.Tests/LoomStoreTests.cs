@@ -27,7 +27,7 @@ internal sealed class LoomStoreTests
             Assert.That((await store.RangeAsync(new RangeQuery(KeyRange.All), consistency)).Count, Is.EqualTo(1));
         }
 
-        Assert.That(store.Get(A)?.ModRevision, Is.EqualTo(2));
+        Assert.That(store.Get(A)?.ModRevision.Number, Is.EqualTo(2));
         Assert.That(store.Get(B), Is.Null);
         Assert.That(await store.ReadBarrierAsync(), Is.EqualTo(at));
     }
@@ -73,7 +73,8 @@ internal sealed class LoomStoreTests
         TransactionResult result = await store.TransactAsync(t => t.When(Exists("a")).Get(A).Otherwise().Get(B));
         Assert.That((result.Succeeded, node.Proposals), Is.EqualTo((true, proposals)));
         Assert.That(
-            async () => await store.TransactAsync(t => t.Range(new RangeQuery(KeyRange.All) { Revision = 99 })),
+            async () =>
+                await store.TransactAsync(t => t.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(99) })),
             Refused(LoomErrorCode.FutureRevision)
         );
     }
@@ -155,7 +156,7 @@ internal sealed class LoomStoreTests
         );
         Assert.That(async () => await store.CompactAsync(new Revision(5)), Refused(LoomErrorCode.FutureRevision));
         Assert.That(
-            () => store.Range(new RangeQuery(KeyRange.All) { Revision = 5 }),
+            () => store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(5) }),
             Refused(LoomErrorCode.FutureRevision)
         );
         Assert.That(async () => await store.HashAsync(new Revision(5)), Refused(LoomErrorCode.FutureRevision));
@@ -172,17 +173,17 @@ internal sealed class LoomStoreTests
 
         Assert.That(await store.CompactAsync(new Revision(3000), physical: true), Is.EqualTo(new Revision(3001)));
         Assert.That(
-            () => store.Range(new RangeQuery(KeyRange.All) { Revision = 2999 }),
+            () => store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(2999) }),
             Refused(LoomErrorCode.Compacted)
         );
         Assert.That(
-            store.Range(new RangeQuery(KeyRange.All) { Revision = 3000, CountOnly = true }).Count,
+            store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(3000), CountOnly = true }).Count,
             Is.EqualTo(1500)
         );
         LoomStatus status = store.Status;
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(status.CompactRevision, Is.EqualTo(3000));
+            Assert.That(status.CompactRevision.Number, Is.EqualTo(3000));
             Assert.That(status.Keys, Is.EqualTo(1500));
 
             // 3,000 records were written; one of each key is left, and the newest change (at 3,001) replaced one that

@@ -96,7 +96,7 @@ internal sealed class LoomWatchTests
         WatchCompactedException? ended = await Assert.ThrowsAsync<WatchCompactedException>(async () =>
             await TakeAsync(store.WatchAsync(KeyRange.All, new Revision(2), limit.Token), 1)
         );
-        Assert.That((ended!.Code, ended.CompactRevision), Is.EqualTo((LoomErrorCode.Compacted, 3)));
+        Assert.That((ended!.Code, ended.CompactRevision.Number), Is.EqualTo((LoomErrorCode.Compacted, 3)));
         Assert.That(
             await TakeAsync(store.WatchAsync(KeyRange.All, new Revision(3), limit.Token), 1),
             Is.EqualTo(["3 put a=b"]),
@@ -245,7 +245,7 @@ internal sealed class LoomWatchTests
             message = await stream.NextAsync();
             if (message.Watch is { } id)
             {
-                counts[id] += message.Batch!.Events.Count(change => change.Pair.ModRevision <= 101);
+                counts[id] += message.Batch!.Events.Count(change => change.Pair.ModRevision.Number <= 101);
             }
         } while (message.Watch is not null);
         Assert.That(message.Batch!.IsProgress, Is.True);
@@ -303,7 +303,10 @@ internal sealed class LoomWatchTests
             for (int i = 0; i < batch.Events.Count; i++)
             {
                 long expected = through + 1 + (i / 2);
-                if (batch.Events[i].Pair.ModRevision != expected || batch.Events[i].Pair.Key.Span[^1] != 1 + (i % 2))
+                if (
+                    batch.Events[i].Pair.ModRevision.Number != expected
+                    || batch.Events[i].Pair.Key.Span[^1] != 1 + (i % 2)
+                )
                 {
                     Assert.Fail($"reader {reader} got {Text(batch.Events[i])} where revision {expected} was due");
                 }

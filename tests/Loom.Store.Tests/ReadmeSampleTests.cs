@@ -26,7 +26,10 @@ internal sealed class ReadmeSampleTests
             using (Assert.EnterMultipleScope())
             {
                 Assert.That(Encoding.UTF8.GetString(pair!.Value.Span), Is.EqualTo("200"));
-                Assert.That((pair.CreateRevision, pair.ModRevision, pair.Version), Is.EqualTo((2L, 3L, 2L)));
+                Assert.That(
+                    (pair.CreateRevision.Number, pair.ModRevision.Number, pair.Version),
+                    Is.EqualTo((2L, 3L, 2L))
+                );
                 Assert.That(again.Status.Raft.Role, Is.EqualTo(NodeRole.Leader));
             }
         }
@@ -79,7 +82,7 @@ internal sealed class ReadmeSampleTests
         KeyValue? latest = await store.GetAsync(key, ReadConsistency.Linearizable); // sees every acknowledged write
 
         TransactionResult transaction = await store.TransactAsync(t =>
-            t.When(ModRevision(key) == at.Number).Put(key, "200"u8.ToArray()).Otherwise().Get(key)
+            t.When(ModRevision(key) == at).Put(key, "200"u8.ToArray()).Otherwise().Get(key)
         );
         // README: end
 
@@ -108,8 +111,8 @@ internal sealed class ReadmeSampleTests
 
         Assert.That((renewal.Lives, renewal.Id), Is.EqualTo((true, lease.Id)));
 
-        Assert.That(new[] { here, latest }.Select(pair => pair!.ModRevision), Is.All.EqualTo(at.Number));
-        Assert.That(mine!.ModRevision, Is.EqualTo(transaction.Revision.Number));
+        Assert.That(new[] { here, latest }.Select(pair => pair!.ModRevision.Number), Is.All.EqualTo(at.Number));
+        Assert.That(mine!.ModRevision, Is.EqualTo(transaction.Revision));
         Assert.That(all.Count, Is.EqualTo(1));
         return (at, transaction);
     }

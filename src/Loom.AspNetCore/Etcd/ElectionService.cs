@@ -84,14 +84,21 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
         {
             Name = name,
             Key = UnsafeByteOperations.UnsafeWrap(claim.Key),
-            Rev = claim.CreateRevision,
+            Rev = claim.CreateRevision.Number,
             Lease = claim.Lease,
         };
 
     private static LockEntry Claimed(Wire.LeaderKey? leader) =>
         leader is null
             ? throw ClaimError.Unknown(ClaimError.MissingLeader)
-            : new LockEntry(leader.Key.Memory, leader.Rev, leader.Lease, default, default, Entered: false);
+            : new LockEntry(
+                leader.Key.Memory,
+                new Revision(leader.Rev),
+                leader.Lease,
+                default,
+                default,
+                Entered: false
+            );
 
     private Wire.LeaderResponse Answer(LeaderSeen seen) =>
         new() { Header = headers.At(seen.Revision), Kv = ResponseTranslation.Pair(seen.Leader) };

@@ -66,7 +66,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         {
             Header = headers.At(result.Revision),
             Hash = result.Hash,
-            CompactRevision = result.CompactRevision,
+            CompactRevision = result.CompactRevision.Number,
         };
     }
 
@@ -128,8 +128,12 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         foreach (AlarmKind kind in AlarmTranslation.Kinds(request.Alarm, raises))
         {
             AlarmResult result = raises
-                ? await store.RaiseAlarmAsync(kind, request.MemberID, CancellationToken.None).ConfigureAwait(false)
-                : await store.DisarmAlarmAsync(kind, request.MemberID, CancellationToken.None).ConfigureAwait(false);
+                ? await store
+                    .RaiseAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
+                    .ConfigureAwait(false)
+                : await store
+                    .DisarmAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
+                    .ConfigureAwait(false);
             response.Header = headers.At(result.Revision);
             if (result.Alarm is { } alarm && response.Alarms.Count == 0)
             {
@@ -227,7 +231,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             throw EtcdError.Refused(LoomErrorCode.BadMember);
         }
 
-        await store.TransferLeadershipAsync(request.TargetID, CancellationToken.None).ConfigureAwait(false);
+        await store
+            .TransferLeadershipAsync(new MemberId(request.TargetID), CancellationToken.None)
+            .ConfigureAwait(false);
         return new Wire.MoveLeaderResponse();
     }
 }

@@ -249,7 +249,7 @@ internal sealed class WatchSession(
                         Header = headers.WithoutRevision(),
                         WatchId = id,
                         Canceled = true,
-                        CompactRevision = compacted.CompactRevision,
+                        CompactRevision = compacted.CompactRevision.Number,
                     },
                     writing
                 )
@@ -293,14 +293,7 @@ internal sealed class WatchSession(
         for (int next = 0, following; next < batch.Events.Count; next = following)
         {
             following = WatchTranslation.EndOfRevision(batch.Events, next);
-            await SendAsync(
-                    id,
-                    new Revision(batch.Events[next].Pair.ModRevision),
-                    batch.Events,
-                    next,
-                    following,
-                    writing
-                )
+            await SendAsync(id, batch.Events[next].Pair.ModRevision, batch.Events, next, following, writing)
                 .ConfigureAwait(false);
         }
     }

@@ -73,7 +73,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             CommitIndex = raft.CommitIndex,
             AppliedIndex = raft.AppliedIndex,
             Revision = status.Revision.Number,
-            CompactRevision = status.CompactRevision,
+            CompactRevision = status.CompactRevision.Number,
             Epoch = status.Epoch,
             Keys = status.Keys,
             SizeBytes = status.SizeBytes,
@@ -97,7 +97,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
         response.Alarms.AddRange(
             status.Alarms.Select(alarm => new ClusterAlarm
             {
-                MemberId = alarm.Member,
+                MemberId = alarm.Member.Value,
                 Kind = alarm.Kind.ToString().ToUpperInvariant(),
                 Automatic = alarm.IsAutomatic,
             })

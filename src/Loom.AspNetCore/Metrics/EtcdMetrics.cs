@@ -155,7 +155,7 @@ internal sealed class EtcdMetrics(ILoomStore store, MeterReadings readings, Etcd
         text.Gauge(
             "etcd_debugging_mvcc_compact_revision",
             "The revision of the last compaction in store.",
-            status.CompactRevision
+            status.CompactRevision.Number
         );
         text.Begin(
             "etcd_server_alarms",
@@ -167,7 +167,7 @@ internal sealed class EtcdMetrics(ILoomStore store, MeterReadings readings, Etcd
             text.Sample(
                 "etcd_server_alarms",
                 1,
-                ("server_id", alarm.Member.ToString("x", CultureInfo.InvariantCulture)),
+                ("server_id", alarm.Member.ToString()),
                 ("alarm_type", alarm.Kind.ToString().ToUpperInvariant())
             );
         }

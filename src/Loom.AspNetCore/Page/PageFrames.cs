@@ -73,7 +73,7 @@ internal sealed class PageFrames(ILoomStore store, NodeAddresses addresses)
             ["placement"] = status.Placement,
             ["problem"] = raft.Failure ?? (raft.ClusterId == 0 ? raft.Problem : null),
             ["revision"] = status.Revision.Number,
-            ["compacted"] = status.CompactRevision,
+            ["compacted"] = status.CompactRevision.Number,
             ["keys"] = status.Keys,
             ["size"] = status.SizeInUseBytes,
             ["quota"] = status.QuotaBytes,
@@ -81,7 +81,7 @@ internal sealed class PageFrames(ILoomStore store, NodeAddresses addresses)
                 status.Alarms.Select(alarm => new JsonObject
                 {
                     ["kind"] = alarm.Kind.ToString().ToUpperInvariant(),
-                    ["member"] = new MemberId(alarm.Member).ToString(),
+                    ["member"] = alarm.Member.ToString(),
                 })
             ),
             ["members"] = PageCall.List(

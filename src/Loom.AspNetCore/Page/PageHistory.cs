@@ -18,7 +18,7 @@ internal static class PageHistory
         byte[] key = call.Bytes("key");
         LoomStatus status = call.Store.Status;
         long at = call.Number("upTo") is > 0 and long given ? given : status.Revision.Number;
-        long oldest = Math.Max(1, status.CompactRevision);
+        long oldest = Math.Max(1, status.CompactRevision.Number);
         List<JsonNode> rows = [];
         Stack<long>? deletions = null;
 
@@ -29,7 +29,7 @@ internal static class PageHistory
             if (PageKeys.At(call.Store, key, at) is { } pair)
             {
                 rows.Add(PageKeys.Row(pair));
-                at = pair.ModRevision - 1;
+                at = pair.ModRevision.Number - 1;
                 continue;
             }
 
@@ -46,7 +46,7 @@ internal static class PageHistory
         {
             ["rows"] = PageCall.List(rows),
             ["next"] = at >= oldest ? at : null,
-            ["compacted"] = status.CompactRevision,
+            ["compacted"] = status.CompactRevision.Number,
         };
     }
 
@@ -68,9 +68,9 @@ internal static class PageHistory
                 while (watch.TryRead(out WatchMessage? message))
                 {
                     WatchBatch batch = message!.Batch ?? throw message.End!;
-                    foreach (WatchEvent change in batch.Events.Where(change => change.Pair.ModRevision <= upTo))
+                    foreach (WatchEvent change in batch.Events.Where(change => change.Pair.ModRevision.Number <= upTo))
                     {
-                        found.Enqueue(change.Pair.ModRevision);
+                        found.Enqueue(change.Pair.ModRevision.Number);
                         _ = found.Count > Rows ? found.Dequeue() : 0;
                     }
 

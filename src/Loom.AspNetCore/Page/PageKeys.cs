@@ -51,7 +51,7 @@ internal static class PageKeys
             : throw new PageRefusal(StatusCodes.Status404NotFound, "The key does not exist at this revision.");
 
     public static KeyValue? At(ILoomStore store, ReadOnlyMemory<byte> key, long revision) =>
-        store.Range(new RangeQuery(KeyRange.Single(key)) { Revision = revision }).Pairs is [KeyValue pair]
+        store.Range(new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(revision) }).Pairs is [KeyValue pair]
             ? pair
             : null;
 
@@ -61,8 +61,8 @@ internal static class PageKeys
             ["key"] = PageCall.Base64(pair.Key),
             ["value"] = PageCall.Base64(pair.Value[..Math.Min(pair.Value.Length, valueBytes)]),
             ["size"] = pair.Value.Length,
-            ["revision"] = pair.ModRevision,
-            ["created"] = pair.CreateRevision,
+            ["revision"] = pair.ModRevision.Number,
+            ["created"] = pair.CreateRevision.Number,
             ["version"] = pair.Version,
             ["leased"] = pair.Lease != 0,
         };

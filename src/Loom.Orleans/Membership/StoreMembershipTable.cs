@@ -176,11 +176,13 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
         foreach ((string key, KeyValue pair) in byKey.Where(one => one.Value.Key.Span.StartsWith(keys.Rows)))
         {
             KeyValue? heartbeat = byKey.GetValueOrDefault(keys.HeartbeatOf(key));
-            rows.Add(Tuple.Create(SiloRow.Decode(pair.Value, heartbeat?.Value), KeyText.TagOf(pair.ModRevision)));
+            rows.Add(
+                Tuple.Create(SiloRow.Decode(pair.Value, heartbeat?.Value), KeyText.TagOf(pair.ModRevision.Number))
+            );
         }
 
         TableVersion version = byKey.TryGetValue(Encoding.UTF8.GetString(keys.Version), out KeyValue? stored)
-            ? new(int.Parse(stored.Value.Span, CultureInfo.InvariantCulture), KeyText.TagOf(stored.ModRevision))
+            ? new(int.Parse(stored.Value.Span, CultureInfo.InvariantCulture), KeyText.TagOf(stored.ModRevision.Number))
             : new(0, KeyText.TagOf(0));
         return new MembershipTableData(rows, version);
     }

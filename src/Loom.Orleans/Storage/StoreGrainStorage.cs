@@ -47,7 +47,7 @@ internal sealed class StoreGrainStorage(
         }
 
         grainState.State = serializer.Deserialize<T>(new BinaryData(pair.Value.ToArray()))!;
-        grainState.ETag = KeyText.TagOf(pair.ModRevision);
+        grainState.ETag = KeyText.TagOf(pair.ModRevision.Number);
         grainState.RecordExists = true;
     }
 
@@ -100,7 +100,7 @@ internal sealed class StoreGrainStorage(
 
         string stored = result.Results switch
         {
-            [RangeOperationResult { Result.Pairs: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision),
+            [RangeOperationResult { Result.Pairs: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision.Number),
             [] => "unknown",
             _ => "none",
         };

@@ -13,8 +13,8 @@ internal static class BackupText
             data.Json(json =>
             {
                 json.WriteString("file", report.Path);
-                json.WriteNumber("revision", report.Revision);
-                json.WriteNumber("compact_revision", report.CompactRevision);
+                json.WriteNumber("revision", report.Revision.Number);
+                json.WriteNumber("compact_revision", report.CompactRevision.Number);
                 json.WriteNumber("keys", report.Keys);
                 json.WriteNumber("records", report.Records);
                 json.WriteNumber("bytes", report.Bytes);
@@ -27,16 +27,19 @@ internal static class BackupText
                 json.WriteNumber("index", report.Index);
                 json.WriteNumber("term", report.Term);
                 json.WriteString("cluster_id", Hex(report.ClusterId));
-                json.WriteString("member_id", Hex(report.Source));
+                json.WriteString("member_id", Hex(report.Source.Value));
             });
             return;
         }
 
-        string member = report.Configuration.Find(new(report.Source))?.Name ?? Hex(report.Source);
+        string member = report.Configuration.Find(report.Source)?.Name ?? Hex(report.Source.Value);
         data.Fact("backup", report.Path);
         data.Fact(
             "revision",
-            string.Create(CultureInfo.InvariantCulture, $"{report.Revision}, {Compaction(report.CompactRevision)}")
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{report.Revision}, {Compaction(report.CompactRevision.Number)}"
+            )
         );
         data.Fact("keys", string.Create(CultureInfo.InvariantCulture, $"{report.Keys}, {report.Records} records"));
         data.Fact("bytes", string.Create(CultureInfo.InvariantCulture, $"{report.Bytes}"));

@@ -114,7 +114,7 @@ internal static class RestoreCommand
             "revision",
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{report.Revision}, {BackupText.Compaction(report.CompactRevision)}, epoch {report.Epoch}"
+                $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
             )
         );
         data.Fact(
@@ -130,9 +130,9 @@ internal static class RestoreCommand
         json.WriteString("hash", report.Backup.Hash);
         json.WriteString("data_dir", report.DataDirectory);
         json.WriteString("name", report.Name);
-        json.WriteNumber("backup_revision", report.Backup.Revision);
-        json.WriteNumber("revision", report.Revision);
-        json.WriteNumber("compact_revision", report.CompactRevision);
+        json.WriteNumber("backup_revision", report.Backup.Revision.Number);
+        json.WriteNumber("revision", report.Revision.Number);
+        json.WriteNumber("compact_revision", report.CompactRevision.Number);
         json.WriteNumber("epoch", report.Epoch);
         json.WriteNumber("keys", report.Backup.Keys);
         json.WriteNumber("records", report.Records);

@@ -327,7 +327,7 @@ internal sealed class NodeHost
             try
             {
                 using CancellationTokenSource limit = new(HandOverLimit, time);
-                await store.TransferLeadershipAsync(0, limit.Token).ConfigureAwait(false);
+                await store.TransferLeadershipAsync(default, limit.Token).ConfigureAwait(false);
             }
             catch (Exception exception) when (exception is LoomException or OperationCanceledException)
             {

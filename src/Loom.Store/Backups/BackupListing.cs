@@ -31,7 +31,7 @@ internal static class BackupListing
                     Time = name?.Time ?? file.LastWriteTimeUtc,
                     Member = name?.Member,
                     ClusterId = name?.Cluster,
-                    Revision = name?.Revision,
+                    Revision = name?.Revision is long revision ? new Revision(revision) : null,
                     KeyId = keyId,
                 }
                 : null;

@@ -19,7 +19,7 @@ public sealed record LoomBackupFile
     public ulong? ClusterId { get; init; }
 
     /// <summary>The revision of its state; null as for <see cref="Member"/>.</summary>
-    public long? Revision { get; init; }
+    public Revision? Revision { get; init; }
 
     /// <summary>The key that encrypts it (<see cref="LoomBackupKeys.Ids"/>); null: it names no key.</summary>
     public string? KeyId { get; init; }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.Raft;
 using MessagePack;
 
 namespace Loom.Store.Commands;
@@ -102,7 +103,10 @@ internal static class CommandReader
         int flags = ReadFlags(ref reader, 3);
         byte kind = reader.ReadByte();
         return kind is >= (byte)AlarmKind.NoSpace and <= (byte)AlarmKind.LowDisk
-            ? new AlarmCommand((flags & 1) != 0, new Alarm((AlarmKind)kind, reader.ReadUInt64(), (flags & 2) != 0))
+            ? new AlarmCommand(
+                (flags & 1) != 0,
+                new Alarm((AlarmKind)kind, new MemberId(reader.ReadUInt64()), (flags & 2) != 0)
+            )
             : throw new CommandFormatException(
                 $"Alarm kind {kind} is not known to this version.",
                 isUnknownVersion: true
@@ -213,13 +217,13 @@ internal static class CommandReader
             KeysOnly = (flags & 1) != 0,
             CountOnly = (flags & 2) != 0,
             Limit = reader.ReadInt64(),
-            Revision = reader.ReadInt64(),
+            Revision = new Revision(reader.ReadInt64()),
             SortOrder = (SortOrder)reader.ReadByte(),
             SortTarget = (SortTarget)reader.ReadByte(),
-            MinModRevision = reader.ReadInt64(),
-            MaxModRevision = reader.ReadInt64(),
-            MinCreateRevision = reader.ReadInt64(),
-            MaxCreateRevision = reader.ReadInt64(),
+            MinModRevision = new Revision(reader.ReadInt64()),
+            MaxModRevision = new Revision(reader.ReadInt64()),
+            MinCreateRevision = new Revision(reader.ReadInt64()),
+            MaxCreateRevision = new Revision(reader.ReadInt64()),
         };
     }
 

@@ -121,7 +121,7 @@ internal static class CommandWriter
                 writer.WriteArrayHeader(3);
                 writer.Write((alarm.Raises ? 1 : 0) | (alarm.Alarm.IsAutomatic ? 2 : 0));
                 writer.Write((byte)alarm.Alarm.Kind);
-                writer.Write(alarm.Alarm.Member);
+                writer.Write(alarm.Alarm.Member.Value);
                 break;
             default:
                 AuthCommandCodec.Write(ref writer, command);
@@ -236,12 +236,12 @@ internal static class CommandWriter
         writer.Write((query.KeysOnly ? 1 : 0) | (query.CountOnly ? 2 : 0));
         Write(ref writer, query.Range);
         writer.Write(query.Limit);
-        writer.Write(query.Revision);
+        writer.Write(query.Revision.Number);
         writer.Write((byte)query.SortOrder);
         writer.Write((byte)query.SortTarget);
-        writer.Write(query.MinModRevision);
-        writer.Write(query.MaxModRevision);
-        writer.Write(query.MinCreateRevision);
-        writer.Write(query.MaxCreateRevision);
+        writer.Write(query.MinModRevision.Number);
+        writer.Write(query.MaxModRevision.Number);
+        writer.Write(query.MinCreateRevision.Number);
+        writer.Write(query.MaxCreateRevision.Number);
     }
 }

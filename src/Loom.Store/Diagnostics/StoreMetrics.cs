@@ -95,7 +95,7 @@ internal sealed class StoreMetrics : IDisposable
         );
         _ = meter.CreateObservableGauge(
             "loom.store.compact_revision",
-            () => status().CompactRevision,
+            () => status().CompactRevision.Number,
             description: "Compacted revision; -1: none."
         );
         _ = meter.CreateObservableGauge("loom.store.keys", () => status().Keys, description: "Live keys.");
@@ -135,7 +135,7 @@ internal sealed class StoreMetrics : IDisposable
                     .Alarms.Select(alarm => new Measurement<int>(
                         1,
                         new KeyValuePair<string, object?>("kind", alarm.Kind.ToString().ToUpperInvariant()),
-                        new("alarm_member", alarm.Member)
+                        new("alarm_member", alarm.Member.Value)
                     )),
             description: "1 for each active alarm."
         );

@@ -76,8 +76,8 @@ internal sealed class SpaceDuty(long quotaBytes, long minFreeBytes)
     private List<AlarmCommand> Alarms(SpacePicture seen)
     {
         List<AlarmCommand> commands = [];
-        ulong self = seen.Self.Value;
-        if (IsLow && seen.Alarms.Find(AlarmKind.LowDisk, self) is null)
+        MemberId self = seen.Self;
+        if (IsLow && seen.Alarms.Find(AlarmKind.LowDisk, self.Value) is null)
         {
             commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.LowDisk, self, IsAutomatic: true)));
         }
@@ -109,7 +109,7 @@ internal sealed class SpaceDuty(long quotaBytes, long minFreeBytes)
     /// </summary>
     private bool IsOrphan(SpacePicture seen, Alarm alarm)
     {
-        MemberId member = new(alarm.Member);
+        MemberId member = alarm.Member;
         return seen.Configuration.Find(member) is null
             || (
                 alarm.Kind == AlarmKind.NoSpace
@@ -122,7 +122,7 @@ internal sealed class SpaceDuty(long quotaBytes, long minFreeBytes)
     private MemberId[] Low(SpacePicture seen)
     {
         SortedSet<MemberId> low = new(
-            seen.Alarms.All.Where(alarm => alarm.Kind == AlarmKind.LowDisk).Select(alarm => new MemberId(alarm.Member))
+            seen.Alarms.All.Where(alarm => alarm.Kind == AlarmKind.LowDisk).Select(alarm => alarm.Member)
         );
         if (IsLow)
         {

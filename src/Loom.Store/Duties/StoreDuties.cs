@@ -339,10 +339,7 @@ internal sealed class StoreDuties : IAsyncDisposable
 
     private async Task RaiseAsync()
     {
-        AlarmCommand command = new(
-            Raises: true,
-            new Alarm(AlarmKind.NoSpace, node.Status.MemberId.Value, IsAutomatic: true)
-        );
+        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.NoSpace, node.Status.MemberId, IsAutomatic: true));
         if (await TryAsync(async () => await propose(command, ending).ConfigureAwait(false)).ConfigureAwait(false))
         {
             Say(command);
@@ -355,7 +352,7 @@ internal sealed class StoreDuties : IAsyncDisposable
     /// </summary>
     private async Task AccuseAsync(RaftNodeStatus raft, CancellationToken stop)
     {
-        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.Corrupt, raft.MemberId.Value, IsAutomatic: false));
+        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.Corrupt, raft.MemberId, IsAutomatic: false));
         if (await TryAsync(async () => await propose(command, stop).ConfigureAwait(false)).ConfigureAwait(false))
         {
             log.LogCritical(
@@ -432,8 +429,7 @@ internal sealed class StoreDuties : IAsyncDisposable
     private void Say(AlarmCommand command)
     {
         Alarm alarm = command.Alarm;
-        string whose = node.Configuration.Find(new MemberId(alarm.Member))?.Name
-            ?? alarm.Member.ToString("x", CultureInfo.InvariantCulture);
+        string whose = node.Configuration.Find(alarm.Member)?.Name ?? alarm.Member.ToString();
         if (command.Raises)
         {
             log.LogWarning(

@@ -80,7 +80,7 @@ internal sealed class Claimer(WorkerParts worker)
         {
             result = await FindOwnAsync(new([Value(claimKey) == mark], [.. reads, keys.Claim.Get(job.Id)], []), lease)
                 .ConfigureAwait(false);
-            revision = result.Succeeded ? JobReads.PairOf(result.Results[2])!.CreateRevision : 0;
+            revision = result.Succeeded ? JobReads.PairOf(result.Results[2])!.CreateRevision.Number : 0;
         }
 
         return result.Succeeded

@@ -162,7 +162,7 @@ internal sealed class HeldJob : IAsyncDisposable
                 ended is not null ? StoredJob.Ended(ended)
                 : JobReads.PairOf(read.Results[0]) is { } open ? StoredJob.Open(open, isClaimed: false)
                 : null;
-            revision = ended?.ModRevision ?? 0;
+            revision = ended?.ModRevision.Number ?? 0;
         }
         catch (Exception fault) when (fault is LoomException or ObjectDisposedException)
         {

@@ -34,7 +34,7 @@ public partial class JobQueue
             JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
             JobSchedule wanted = Timetable.Replace(stored, asked, time.GetUtcNow());
             Transaction write = new(
-                [ModRevision(key) == (pair?.ModRevision ?? 0)],
+                [ModRevision(key) == (pair?.ModRevision ?? default)],
                 [new PutOperation(key, Timetable.ToBytes(wanted))],
                 []
             );

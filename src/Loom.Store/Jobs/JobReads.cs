@@ -111,7 +111,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         {
             RangeResult page = await RangeAsync(
                     run,
-                    new RangeQuery(range) { Limit = PageSize, Revision = revision },
+                    new RangeQuery(range) { Limit = PageSize, Revision = new Revision(revision) },
                     token
                 )
                 .ConfigureAwait(false);
@@ -155,7 +155,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         KeyRange range = new(keys.Claim[ids[0]], After(keys.Claim[ids[^1]]));
         RangeResult claims = await RangeAsync(
                 run,
-                new RangeQuery(range) { KeysOnly = true, Revision = revision },
+                new RangeQuery(range) { KeysOnly = true, Revision = new Revision(revision) },
                 token
             )
             .ConfigureAwait(false);

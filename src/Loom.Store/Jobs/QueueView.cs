@@ -146,7 +146,7 @@ internal sealed class QueueView(ILoomStore store, JobQueue queue)
         {
             foreach (WatchEvent change in batch.Events)
             {
-                mirror.Revision = change.Pair.ModRevision;
+                mirror.Revision = change.Pair.ModRevision.Number;
                 if (Set(mirror, change.Pair, change.Kind == WatchEventKind.Put) is { } claimed)
                 {
                     CheckHeld(claimed);
@@ -162,13 +162,15 @@ internal sealed class QueueView(ILoomStore store, JobQueue queue)
     {
         if (keys.Claim.IdOf(pair.Key) is { } claimed)
         {
-            target.Jobs.SetClaim(claimed, exists ? pair.CreateRevision : 0);
+            target.Jobs.SetClaim(claimed, exists ? pair.CreateRevision.Number : 0);
             return claimed;
         }
 
         if (keys.Open.IdOf(pair.Key) is { } id)
         {
-            OpenJob? job = exists ? new(id, JobRecord.Read(pair.Value), pair.CreateRevision, pair.ModRevision) : null;
+            OpenJob? job = exists
+                ? new(id, JobRecord.Read(pair.Value), pair.CreateRevision.Number, pair.ModRevision.Number)
+                : null;
             target.Jobs.SetJob(id, job);
         }
         else if (keys.Schedule.IdOf(pair.Key) is { } name)
@@ -176,7 +178,7 @@ internal sealed class QueueView(ILoomStore store, JobQueue queue)
             target.Schedules.Remove(name);
             if (exists && Timetable.Read(name, pair.Value) is { } schedule)
             {
-                target.Schedules[name] = (schedule, pair.ModRevision);
+                target.Schedules[name] = (schedule, pair.ModRevision.Number);
             }
 
             SchedulesChanged.Tell();

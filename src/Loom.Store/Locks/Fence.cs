@@ -58,7 +58,7 @@ internal sealed class Fence(FencingToken token)
 
         bool stood =
             result.Results is [RangeOperationResult { Result.Pairs: [KeyValue claim] }, ..]
-            && claim.CreateRevision == token.Revision.Number;
+            && claim.CreateRevision == token.Revision;
         return stood ? result with { Results = [.. result.Results.Skip(1)] } : null;
     }
 

@@ -166,7 +166,7 @@ public sealed class FencedStore
             throw FenceFaults.BranchUnread(fence.Token, fault);
         }
 
-        if (claim?.CreateRevision == fence.Token.Revision.Number)
+        if (claim?.CreateRevision == fence.Token.Revision)
         {
             return result;
         }

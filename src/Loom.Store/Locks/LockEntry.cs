@@ -10,7 +10,7 @@ namespace Loom.Store;
 /// <param name="Entered">False: it was there before, by the same lease.</param>
 public sealed record LockEntry(
     ReadOnlyMemory<byte> Key,
-    long CreateRevision,
+    Revision CreateRevision,
     long Lease,
     ReadOnlyMemory<byte> Value,
     Revision Revision,

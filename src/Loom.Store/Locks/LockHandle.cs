@@ -29,7 +29,7 @@ public sealed class LockHandle : IAsyncDisposable
         this.claim = claim;
         this.log = log;
         Name = name;
-        Token = new FencingToken(store.Status.Epoch, new Revision(claim.CreateRevision), claim.Key);
+        Token = new FencingToken(store.Status.Epoch, claim.CreateRevision, claim.Key);
         Store = new FencedStore(store, Token, knowsEpoch: true, lost: OnRefused);
         watching = WatchAsync(since, stop.Token);
     }

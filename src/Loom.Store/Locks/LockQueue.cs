@@ -72,7 +72,7 @@ public sealed class LockQueue
             TransactionResult result = await store.TransactAsync(enter, null, cancellationToken).ConfigureAwait(false);
             if (result.Succeeded)
             {
-                return new LockEntry(key, result.Revision.Number, lease, value, result.Revision, Entered: true);
+                return new LockEntry(key, result.Revision, lease, value, result.Revision, Entered: true);
             }
 
             if (result.Results is [RangeOperationResult { Result.Pairs: [KeyValue pair] }])
@@ -245,7 +245,7 @@ public sealed class LockQueue
             Limit = 1,
             SortOrder = SortOrder.Descend,
             SortTarget = SortTarget.Create,
-            MaxCreateRevision = claim.CreateRevision - 1,
+            MaxCreateRevision = new Revision(claim.CreateRevision.Number - 1),
             KeysOnly = true,
         };
         Transaction look = new(

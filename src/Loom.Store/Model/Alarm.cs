@@ -1,3 +1,5 @@
+using Loom.Raft;
+
 namespace Loom.Store;
 
 /// <summary>An alarm of a member: replicated, so that every member refuses alike (T4).</summary>
@@ -5,4 +7,4 @@ namespace Loom.Store;
 /// <param name="Member">Id of the member that it is about.</param>
 /// <param name="IsAutomatic">The member raised it by itself, and it is cleared by itself when its cause is gone. One
 /// that was raised by a call stays until a call disarms it.</param>
-public readonly record struct Alarm(AlarmKind Kind, ulong Member, bool IsAutomatic = false);
+public readonly record struct Alarm(AlarmKind Kind, MemberId Member, bool IsAutomatic = false);

@@ -5,4 +5,4 @@ namespace Loom.Store;
 /// <param name="CompactRevision">Compacted revision, -1 when never compacted.</param>
 /// <param name="Revision">Current revision.</param>
 /// <param name="HashRevision">The revision that was hashed.</param>
-public sealed record HashResult(uint Hash, long CompactRevision, Revision Revision, long HashRevision);
+public sealed record HashResult(uint Hash, Revision CompactRevision, Revision Revision, Revision HashRevision);

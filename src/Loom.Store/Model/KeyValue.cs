@@ -12,8 +12,8 @@ namespace Loom.Store;
 public sealed record KeyValue(
     ReadOnlyMemory<byte> Key,
     ReadOnlyMemory<byte> Value,
-    long CreateRevision,
-    long ModRevision,
+    Revision CreateRevision,
+    Revision ModRevision,
     long Version,
     long Lease
 )
@@ -27,5 +27,5 @@ public sealed record KeyValue(
         && Value.Span.SequenceEqual(other.Value.Span);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => Bytes.Hash(Key, ModRevision);
+    public override int GetHashCode() => Bytes.Hash(Key, ModRevision.Number);
 }

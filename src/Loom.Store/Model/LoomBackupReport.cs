@@ -19,10 +19,10 @@ public sealed record LoomBackupReport
     public string? KeyId { get; init; }
 
     /// <summary>Revision of the state.</summary>
-    public required long Revision { get; init; }
+    public required Revision Revision { get; init; }
 
     /// <summary>Compacted revision, -1 when never compacted.</summary>
-    public required long CompactRevision { get; init; }
+    public required Revision CompactRevision { get; init; }
 
     /// <summary>Epoch of the state (<see cref="LoomStatus.Epoch"/>).</summary>
     public required long Epoch { get; init; }
@@ -43,7 +43,7 @@ public sealed record LoomBackupReport
     public required ulong ClusterId { get; init; }
 
     /// <summary>The member that gave it.</summary>
-    public required ulong Source { get; init; }
+    public required MemberId Source { get; init; }
 
     /// <summary>The members of that cluster then.</summary>
     public required Configuration Configuration { get; init; }

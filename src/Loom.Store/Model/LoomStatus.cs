@@ -15,7 +15,7 @@ public sealed record LoomStatus
     public required Revision Revision { get; init; }
 
     /// <summary>Compacted revision, -1 when never compacted.</summary>
-    public long CompactRevision { get; init; } = -1;
+    public Revision CompactRevision { get; init; } = new(-1);
 
     /// <summary>
     /// Grows whenever this state is taken up again from a backup, in a new cluster: a revision that another epoch named

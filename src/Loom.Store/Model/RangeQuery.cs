@@ -8,7 +8,7 @@ public sealed record RangeQuery(KeyRange Range)
     public long Limit { get; init; }
 
     /// <summary>At this revision; ≤ 0: the newest.</summary>
-    public long Revision { get; init; }
+    public Revision Revision { get; init; }
 
     /// <summary>Order. Default: key order.</summary>
     public SortOrder SortOrder { get; init; }
@@ -23,16 +23,16 @@ public sealed record RangeQuery(KeyRange Range)
     public bool CountOnly { get; init; }
 
     /// <summary>Only pairs with a mod revision ≥ this; 0: no filter.</summary>
-    public long MinModRevision { get; init; }
+    public Revision MinModRevision { get; init; }
 
     /// <summary>Only pairs with a mod revision ≤ this; 0: no filter.</summary>
-    public long MaxModRevision { get; init; }
+    public Revision MaxModRevision { get; init; }
 
     /// <summary>Only pairs with a create revision ≥ this; 0: no filter.</summary>
-    public long MinCreateRevision { get; init; }
+    public Revision MinCreateRevision { get; init; }
 
     /// <summary>Only pairs with a create revision ≤ this; 0: no filter.</summary>
-    public long MaxCreateRevision { get; init; }
+    public Revision MaxCreateRevision { get; init; }
 
     /// <summary>
     /// Refuse, with <see cref="AnswerTooLargeException"/>, an answer that takes more memory than so many bytes; 0: read
@@ -40,4 +40,8 @@ public sealed record RangeQuery(KeyRange Range)
     /// in a transaction <see cref="Transaction.MaxBytes"/> counts.
     /// </summary>
     public long MaxBytes { get; init; }
+
+    /// <summary>One of the four filters by revision is set.</summary>
+    internal bool IsFiltered =>
+        (MinModRevision.Number | MaxModRevision.Number | MinCreateRevision.Number | MaxCreateRevision.Number) != 0;
 }

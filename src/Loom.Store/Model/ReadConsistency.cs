@@ -5,7 +5,7 @@ namespace Loom.Store;
 /// <summary>How fresh a read must be.</summary>
 public readonly record struct ReadConsistency
 {
-    private ReadConsistency(byte mode, long revision)
+    private ReadConsistency(byte mode, Revision revision)
     {
         Mode = mode;
         MinimumRevision = revision;
@@ -17,24 +17,24 @@ public readonly record struct ReadConsistency
 
     /// <summary>For AtLeast: the revision that must have been applied here; else 0.</summary>
     [JsonInclude]
-    public long MinimumRevision { get; private init; }
+    public Revision MinimumRevision { get; private init; }
 
     /// <summary>
     /// What this replica has applied; may be stale; never waits. While the replica is open it never goes back; after a
     /// restart it may be some entries older than before, until a leader is heard: use <see cref="AtLeast"/> where that
     /// matters.
     /// </summary>
-    public static ReadConsistency Local => new(0, 0);
+    public static ReadConsistency Local => new(0, default);
 
     /// <summary>
     /// Sees every write acknowledged anywhere before the call (ReadIndex; one round trip to the leader).
     /// </summary>
-    public static ReadConsistency Linearizable => new(2, 0);
+    public static ReadConsistency Linearizable => new(2, default);
 
     /// <summary>
     /// Waits until this replica has applied the revision: read your own writes with the token that a write returned.
     /// </summary>
-    public static ReadConsistency AtLeast(Revision revision) => new(1, revision.Number);
+    public static ReadConsistency AtLeast(Revision revision) => new(1, revision);
 
     /// <summary>True for <see cref="Linearizable"/>.</summary>
     public bool IsLinearizable => Mode == 2;

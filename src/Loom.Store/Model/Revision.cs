@@ -7,7 +7,7 @@ namespace Loom.Store;
 /// something adds one.
 /// </summary>
 /// <param name="Number">The revision; 0 means "the newest" in queries.</param>
-public readonly record struct Revision(long Number) : IComparable<Revision>
+public readonly record struct Revision(long Number) : IComparable<Revision>, IFormattable
 {
     /// <summary>The revision after this one.</summary>
     [JsonIgnore]
@@ -30,4 +30,8 @@ public readonly record struct Revision(long Number) : IComparable<Revision>
 
     /// <summary>The number.</summary>
     public override string ToString() => Number.ToString(System.Globalization.CultureInfo.InvariantCulture);
+
+    /// <summary>The number in a format of <see cref="long"/>, such as <c>N0</c>.</summary>
+    public string ToString(string? format, IFormatProvider? formatProvider) =>
+        string.IsNullOrEmpty(format) ? ToString() : Number.ToString(format, formatProvider);
 }

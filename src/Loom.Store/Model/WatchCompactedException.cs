@@ -7,12 +7,12 @@ namespace Loom.Store;
 public sealed class WatchCompactedException : LoomException
 {
     /// <summary>Creates it.</summary>
-    public WatchCompactedException(string message, long compactRevision)
+    public WatchCompactedException(string message, Revision compactRevision)
         : this(LoomErrorCode.Compacted, message, compactRevision) { }
 
-    internal WatchCompactedException(LoomErrorCode code, string message, long compactRevision)
+    internal WatchCompactedException(LoomErrorCode code, string message, Revision compactRevision)
         : base(code, message) => CompactRevision = compactRevision;
 
     /// <summary>The oldest revision from which a watch can begin.</summary>
-    public long CompactRevision { get; }
+    public Revision CompactRevision { get; }
 }

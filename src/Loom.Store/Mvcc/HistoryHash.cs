@@ -92,8 +92,8 @@ internal static class HistoryHash
             return;
         }
 
-        AppendNumber(ref crc, 2, pair.CreateRevision);
-        AppendNumber(ref crc, 3, pair.ModRevision);
+        AppendNumber(ref crc, 2, pair.CreateRevision.Number);
+        AppendNumber(ref crc, 3, pair.ModRevision.Number);
         AppendNumber(ref crc, 4, pair.Version);
         AppendBytes(ref crc, 5, pair.Value.Span);
         AppendNumber(ref crc, 6, pair.Lease);

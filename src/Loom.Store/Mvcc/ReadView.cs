@@ -34,7 +34,7 @@ internal readonly struct ReadView(
         {
             // The key was deleted after this view's revision: only the record still has its numbers.
             KeyValue pair = RecordReads.Read(records, head.At, key.Span);
-            head = head with { Create = pair.CreateRevision, Version = pair.Version };
+            head = head with { Create = pair.CreateRevision.Number, Version = pair.Version };
         }
 
         return true;

@@ -68,8 +68,8 @@ internal static class RecordCodec
         return new KeyValue(
             record.Slice(HeaderBytes, keyLength),
             record[(HeaderBytes + keyLength)..],
-            BinaryPrimitives.ReadInt64LittleEndian(span[1..]),
-            at.Main,
+            new Revision(BinaryPrimitives.ReadInt64LittleEndian(span[1..])),
+            new Revision(at.Main),
             BinaryPrimitives.ReadInt64LittleEndian(span[9..]),
             BinaryPrimitives.ReadInt64LittleEndian(span[17..])
         );

@@ -70,13 +70,13 @@ internal sealed class LocalReads(LoomStateMachine machine)
             StateGeneration state = machine.Serving;
             ReadView view = state.View;
             result = null;
-            LoomErrorCode refusal = RangeRule.CheckRevision(query.Revision, view);
+            LoomErrorCode refusal = RangeRule.CheckRevision(query.Revision.Number, view);
             if (refusal != 0)
             {
                 return refusal;
             }
 
-            long read = query.Revision <= 0 ? view.Revision : query.Revision;
+            long read = query.Revision.Number <= 0 ? view.Revision : query.Revision.Number;
             try
             {
                 RangeResult answer = RangeRule.Run(
@@ -183,7 +183,12 @@ internal sealed class LocalReads(LoomStateMachine machine)
                 // Any compaction meanwhile changes which records count, not only one that passed the revision.
                 if (state.CompactRevision == view.CompactRevision)
                 {
-                    return new HashResult(hash, view.CompactRevision, new Revision(view.Revision), at);
+                    return new HashResult(
+                        hash,
+                        new Revision(view.CompactRevision),
+                        new Revision(view.Revision),
+                        new Revision(at)
+                    );
                 }
             }
             catch (RecordGoneException exception)
@@ -225,7 +230,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
         long oldest = current;
         foreach (Operation operation in transaction.Success.Concat(transaction.Failure))
         {
-            if (operation is RangeOperation { Query.Revision: > 0 and long revision })
+            if (operation is RangeOperation { Query.Revision.Number: > 0 and long revision })
             {
                 oldest = Math.Min(oldest, revision);
             }

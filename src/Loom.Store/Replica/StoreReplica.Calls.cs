@@ -122,9 +122,9 @@ internal sealed partial class StoreReplica
                 throw Faults.Translate(exception, isWrite: false, cancellationToken);
             }
         }
-        else if (!consistency.IsLocal && Machine.Revision < consistency.MinimumRevision)
+        else if (!consistency.IsLocal && Machine.Revision < consistency.MinimumRevision.Number)
         {
-            await WaitForRevisionAsync(consistency.MinimumRevision, cancellationToken).ConfigureAwait(false);
+            await WaitForRevisionAsync(consistency.MinimumRevision.Number, cancellationToken).ConfigureAwait(false);
         }
     }
 

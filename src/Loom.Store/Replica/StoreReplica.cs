@@ -125,7 +125,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 Raft = raft,
                 Configuration = node.Configuration,
                 Revision = new Revision(state.Revision),
-                CompactRevision = state.CompactRevision,
+                CompactRevision = new Revision(state.CompactRevision),
                 Epoch = state.Epoch,
                 Alarms = state.Alarms.All,
                 SpaceRefusal = duties.Refusal,

@@ -52,7 +52,9 @@ internal sealed class AnswerPage(bool isKeysOnly)
         else
         {
             held += key.Length;
-            known!.Add(new KeyValue(key, default, head.Create, head.At.Main, head.Version, 0));
+            known!.Add(
+                new KeyValue(key, default, new Revision(head.Create), new Revision(head.At.Main), head.Version, 0)
+            );
         }
 
         return Count < MaxKeys && held + passing < MaxBytes;

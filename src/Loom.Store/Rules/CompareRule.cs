@@ -56,8 +56,8 @@ internal static class CompareRule
         compare.Target switch
         {
             CompareTarget.Version => pair.Version.CompareTo(compare.Number),
-            CompareTarget.Create => pair.CreateRevision.CompareTo(compare.Number),
-            CompareTarget.Mod => pair.ModRevision.CompareTo(compare.Number),
+            CompareTarget.Create => pair.CreateRevision.Number.CompareTo(compare.Number),
+            CompareTarget.Mod => pair.ModRevision.Number.CompareTo(compare.Number),
             CompareTarget.Value => pair.Value.Span.SequenceCompareTo(compare.Value.Span),
             CompareTarget.Lease => pair.Lease.CompareTo(compare.Number),
             _ => 0, // an unknown target compares as equal, as in etcd

@@ -27,7 +27,7 @@ internal static class RangeReads
         while (true)
         {
             Walk walk = new(page, query.KeysOnly, query.Limit > 0 ? query.Limit - pairs.Count : long.MaxValue);
-            state.Visit(rest, query.Revision, ref walk);
+            state.Visit(rest, query.Revision.Number, ref walk);
             page.MoveTo(state, pairs);
             if (walk.Next is not { } next || rest.IsSingle)
             {
@@ -49,9 +49,9 @@ internal static class RangeReads
     public static List<ChosenKey> Choose<TState>(RangeQuery query, long limit, TState state)
         where TState : IReadState
     {
-        state.Hold(query.Range, query.Revision, limit, ChosenBytes);
+        state.Hold(query.Range, query.Revision.Number, limit, ChosenBytes);
         Chooser walk = new(new(32), query.KeysOnly, limit);
-        state.Visit(query.Range, query.Revision, ref walk);
+        state.Visit(query.Range, query.Revision.Number, ref walk);
         if (walk.LacksNumbers)
         {
             Learn(walk.Chosen, state);
@@ -114,7 +114,7 @@ internal static class RangeReads
                     ChosenKey old = chosen[unknown[k]];
                     chosen[unknown[k]] = old with
                     {
-                        Head = old.Head with { Create = pairs[k].CreateRevision, Version = pairs[k].Version },
+                        Head = old.Head with { Create = pairs[k].CreateRevision.Number, Version = pairs[k].Version },
                     };
                 }
 

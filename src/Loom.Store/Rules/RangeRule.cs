@@ -30,36 +30,33 @@ internal static class RangeRule
         Revision revision = new(state.Revision);
         if (query.CountOnly)
         {
-            return new RangeResult(revision, [], false, state.Count(query.Range, query.Revision));
+            return new RangeResult(revision, [], false, state.Count(query.Range, query.Revision.Number));
         }
 
         if (IsChosen(query))
         {
-            return RunChosen(query, OrderOf(query), IsFiltered(query), state);
+            return RunChosen(query, OrderOf(query), query.IsFiltered, state);
         }
 
         if (query.Range.IsSingle && !query.KeysOnly)
         {
-            KeyValue? pair = state.Find(query.Range.Start, query.Revision);
+            KeyValue? pair = state.Find(query.Range.Start, query.Revision.Number);
             return new RangeResult(revision, pair is null ? [] : [pair], false, pair is null ? 0 : 1);
         }
 
         List<KeyValue> pairs = [];
         bool isAll = RangeReads.InKeyOrder(query, state, pairs);
-        long count = isAll ? pairs.Count : state.Count(query.Range, query.Revision);
+        long count = isAll ? pairs.Count : state.Count(query.Range, query.Revision.Number);
         return new RangeResult(revision, pairs, count > pairs.Count, count);
     }
 
     /// <summary>
     /// Whether the answer is chosen among all keys of the range, and does not just follow their order.
     /// </summary>
-    public static bool IsChosen(RangeQuery query) => OrderOf(query) != SortOrder.None || IsFiltered(query);
+    public static bool IsChosen(RangeQuery query) => OrderOf(query) != SortOrder.None || query.IsFiltered;
 
     private static SortOrder OrderOf(RangeQuery query) =>
         query.SortTarget != SortTarget.Key && query.SortOrder == SortOrder.None ? SortOrder.Ascend : query.SortOrder;
-
-    private static bool IsFiltered(RangeQuery query) =>
-        (query.MinModRevision | query.MaxModRevision | query.MinCreateRevision | query.MaxCreateRevision) != 0;
 
     /// <summary>Filters, sorts and cuts by what the index knows, and reads only what is left.</summary>
     private static RangeResult RunChosen<TState>(RangeQuery query, SortOrder order, bool isFiltered, TState state)
@@ -75,7 +72,8 @@ internal static class RangeRule
         bool isByValue = query.SortTarget == SortTarget.Value && order != SortOrder.None;
         RangeQuery reading = isByValue ? query with { KeysOnly = false } : query;
         List<ChosenKey> chosen = RangeReads.Choose(reading, limit, state);
-        long count = limit > 0 && chosen.Count >= limit ? state.Count(query.Range, query.Revision) : chosen.Count;
+        long count =
+            limit > 0 && chosen.Count >= limit ? state.Count(query.Range, query.Revision.Number) : chosen.Count;
         if (isFiltered)
         {
             chosen.RemoveAll(key => !Passes(query, key.Head));
@@ -106,10 +104,10 @@ internal static class RangeRule
     }
 
     private static bool Passes(RangeQuery query, in KeyHead head) =>
-        (query.MinModRevision == 0 || head.At.Main >= query.MinModRevision)
-        && (query.MaxModRevision == 0 || head.At.Main <= query.MaxModRevision)
-        && (query.MinCreateRevision == 0 || head.Create >= query.MinCreateRevision)
-        && (query.MaxCreateRevision == 0 || head.Create <= query.MaxCreateRevision);
+        (query.MinModRevision.Number == 0 || head.At.Main >= query.MinModRevision.Number)
+        && (query.MaxModRevision.Number == 0 || head.At.Main <= query.MaxModRevision.Number)
+        && (query.MinCreateRevision.Number == 0 || head.Create >= query.MinCreateRevision.Number)
+        && (query.MaxCreateRevision.Number == 0 || head.Create <= query.MaxCreateRevision.Number);
 
     private static void Cut(RangeQuery query, List<KeyValue> found)
     {

@@ -111,18 +111,18 @@ internal ref struct RequestWork(ReadView state)
         bool isInKeyOrder =
             query.SortTarget == SortTarget.Key
             && query.SortOrder is SortOrder.None or SortOrder.Ascend
-            && (query.MinModRevision | query.MaxModRevision | query.MinCreateRevision | query.MaxCreateRevision) == 0;
+            && !query.IsFiltered;
 
         // Of an old revision the index may not know what decides, and then every record is read for it.
         bool isFree =
             !isByValue
-            && query.Revision <= 0
+            && query.Revision.Number <= 0
             && query.Limit is > 0 and <= FreeReads
             && (reads += (int)query.Limit) <= FreeReads;
         bool readsRecords = isByValue || !(query.CountOnly || isFree);
         return Add(
             query.Range,
-            query.Revision > 0 ? state.At(query.Revision) : state,
+            query.Revision.Number > 0 ? state.At(query.Revision.Number) : state,
             readsRecords,
             isInKeyOrder && query.Limit is > 0 and < MaxKeys ? query.Limit + 1 : 0,
             query.KeysOnly && !isByValue

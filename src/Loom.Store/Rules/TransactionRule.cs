@@ -120,7 +120,7 @@ internal static class TransactionRule
         int at = 0;
         return Check(transaction, state, path, ref at, static (operation, view) =>
         {
-            long revision = operation is RangeOperation range ? range.Query.Revision : 0;
+            long revision = operation is RangeOperation range ? range.Query.Revision.Number : 0;
             return revision == 0 ? 0
                 : revision > view.Revision ? LoomErrorCode.FutureRevision
                 : revision < view.CompactRevision ? LoomErrorCode.Compacted

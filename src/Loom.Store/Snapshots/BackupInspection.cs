@@ -48,15 +48,15 @@ internal sealed class BackupInspection : IStateSink
             Path = path,
             Bytes = reader.Position,
             Hash = Convert.ToHexStringLower(reader.Digest),
-            Revision = reader.Header.State.Revision,
-            CompactRevision = reader.Header.State.CompactRevision,
+            Revision = new Revision(reader.Header.State.Revision),
+            CompactRevision = new Revision(reader.Header.State.CompactRevision),
             Epoch = reader.Header.State.Epoch,
             Keys = reader.Header.LiveKeys,
             Records = reader.Header.Content.Records,
             Index = reader.Description.At.Index,
             Term = reader.Description.At.Term,
             ClusterId = reader.Description.ClusterId,
-            Source = reader.Description.Source.Value,
+            Source = reader.Description.Source,
             Configuration = reader.Description.Configuration,
         };
 

@@ -52,7 +52,7 @@ internal sealed class AlarmTable
 
     /// <summary>The table with the alarm; this one when the member has it already, or when the table is full.</summary>
     public AlarmTable With(Alarm alarm) =>
-        Position(alarm.Kind, alarm.Member, out int at) || alarms.Length == MaxAlarms
+        Position(alarm.Kind, alarm.Member.Value, out int at) || alarms.Length == MaxAlarms
             ? this
             : new AlarmTable([.. alarms[..at], alarm, .. alarms[at..]]);
 
@@ -69,7 +69,7 @@ internal sealed class AlarmTable
             Span<byte> place = bytes.Slice(HeaderBytes + (i * AlarmBytes), AlarmBytes);
             place[0] = (byte)alarms[i].Kind;
             place[1] = alarms[i].IsAutomatic ? Automatic : (byte)0;
-            BinaryPrimitives.WriteUInt64LittleEndian(place[2..], alarms[i].Member);
+            BinaryPrimitives.WriteUInt64LittleEndian(place[2..], alarms[i].Member.Value);
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed class AlarmTable
             ReadOnlySpan<byte> place = bytes.Slice(HeaderBytes + (i * AlarmBytes), AlarmBytes);
             alarms[i] = new Alarm(
                 (AlarmKind)place[0],
-                BinaryPrimitives.ReadUInt64LittleEndian(place[2..]),
+                new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(place[2..])),
                 (place[1] & Automatic) != 0
             );
             if (place[0] is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LowDisk || (place[1] & ~Automatic) != 0)
@@ -112,7 +112,7 @@ internal sealed class AlarmTable
                 );
             }
 
-            if (i > 0 && Compare(alarms[i - 1], alarms[i].Kind, alarms[i].Member) >= 0)
+            if (i > 0 && Compare(alarms[i - 1], alarms[i].Kind, alarms[i].Member.Value) >= 0)
             {
                 throw Damaged("alarms out of order");
             }
@@ -142,5 +142,5 @@ internal sealed class AlarmTable
     }
 
     private static int Compare(Alarm alarm, AlarmKind kind, ulong member) =>
-        alarm.Kind != kind ? alarm.Kind.CompareTo(kind) : alarm.Member.CompareTo(member);
+        alarm.Kind != kind ? alarm.Kind.CompareTo(kind) : alarm.Member.Value.CompareTo(member);
 }

@@ -50,8 +50,8 @@ internal static class OwnWrites
         new(
             put.Key,
             put.IgnoreValue ? old?.Value ?? default : put.Value,
-            old?.CreateRevision ?? Uncommitted,
-            Uncommitted,
+            old?.CreateRevision ?? new Revision(Uncommitted),
+            new Revision(Uncommitted),
             (old?.Version ?? 0) + 1,
             put.IgnoreLease ? old?.Lease ?? 0 : put.Lease
         );

@@ -37,14 +37,14 @@ internal sealed class ReadSet
     {
         if (range.IsSingle)
         {
-            AddKey(range.Start, pairs is [{ } found] ? found.ModRevision : 0);
+            AddKey(range.Start, pairs is [{ } found] ? found.ModRevision.Number : 0);
         }
         else if (!range.IsEmpty())
         {
             Add(new KeyRange(range.Start.ToArray(), range.End.ToArray()), CompareResult.Less, revision + 1);
             foreach (KeyValue pair in pairs)
             {
-                AddKey(pair.Key, pair.ModRevision);
+                AddKey(pair.Key, pair.ModRevision.Number);
             }
         }
     }
@@ -64,7 +64,11 @@ internal sealed class ReadSet
     private static NestedOperation RefuseUnless(Compare[] some)
     {
         // The key of a condition, because the caller may read it.
-        RangeQuery refusal = new(KeyRange.Single(some[0].Range.Start)) { Revision = Never, CountOnly = true };
+        RangeQuery refusal = new(KeyRange.Single(some[0].Range.Start))
+        {
+            Revision = new Revision(Never),
+            CountOnly = true,
+        };
         return new(new Transaction(some, [], [new RangeOperation(refusal)]));
     }
 

@@ -43,7 +43,7 @@ internal readonly record struct Chunks(string Prefix)
         }
 
         IReadOnlyList<KeyValue> chunks = reader
-            .Range(new RangeQuery(Of(upload)) { Revision = revision, Limit = MaxCount })
+            .Range(new RangeQuery(Of(upload)) { Revision = new Revision(revision), Limit = MaxCount })
             .Pairs;
         if (chunks.Sum(chunk => (long)chunk.Value.Length) != length)
         {

@@ -151,6 +151,6 @@ internal sealed class Commit
             .Any(operation =>
                 operation is NestedOperation nested
                     ? ReadsBeyond(nested.Transaction, revision)
-                    : operation is RangeOperation { Query.Revision: var read } && read > revision
+                    : operation is RangeOperation { Query.Revision.Number: var read } && read > revision
             );
 }

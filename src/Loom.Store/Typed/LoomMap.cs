@@ -98,7 +98,7 @@ public sealed partial class LoomMap<
         string id = Layout.IdOf(key);
         KeyValue? pair = Store.Get(Layout.KeyOf(id));
         TValue? value = Layout.ReadNewest(Source.Reader, id, ref pair);
-        return pair is null ? null : new(key, value!, new Revision(pair.ModRevision));
+        return pair is null ? null : new(key, value!, pair.ModRevision);
     }
 
     /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>

@@ -102,7 +102,7 @@ public sealed class LoomQuery<TKey, TValue>
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken = default)
     {
         Revision at = await selection.PinAsync(cancellationToken).ConfigureAwait(false);
-        return selection.Reader.Range(new RangeQuery(selection.Range) { Revision = at.Number, CountOnly = true }).Count;
+        return selection.Reader.Range(new RangeQuery(selection.Range) { Revision = at, CountOnly = true }).Count;
     }
 
     /// <summary>The sum over all records; zero if there are none. It reads every value.</summary>

@@ -15,7 +15,7 @@ internal static class PlainRecords
     private static Buffers? spare;
 
     /// <summary>Reads without a copy of key or value on the heap.</summary>
-    public static T? Get<T>(ILoomStore store, string key, ILoomSerializer<T> serializer, out long revision)
+    public static T? Get<T>(ILoomStore store, string key, ILoomSerializer<T> serializer, out Revision revision)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(key);
@@ -36,8 +36,8 @@ internal static class PlainRecords
 
     public static LoomRecord<string, T>? GetRecord<T>(ILoomStore store, string key, ILoomSerializer<T> serializer)
     {
-        T? value = Get(store, key, serializer, out long revision);
-        return revision == 0 ? null : new LoomRecord<string, T>(key, value!, new Revision(revision));
+        T? value = Get(store, key, serializer, out Revision revision);
+        return revision == default ? null : new LoomRecord<string, T>(key, value!, revision);
     }
 
     public static async ValueTask<T?> GetAsync<T>(
@@ -132,7 +132,7 @@ internal static class PlainRecords
         Operation write = value is null
             ? new DeleteOperation(KeyRange.Single(bytes))
             : new PutOperation(bytes, serializer.Write(value)) { IgnoreLease = old is { Lease: not 0 } };
-        return (new Transaction([ModRevision(bytes) == (old?.ModRevision ?? 0)], [write], []), value);
+        return (new Transaction([ModRevision(bytes) == (old?.ModRevision ?? default)], [write], []), value);
     }
 
     public static ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct) =>

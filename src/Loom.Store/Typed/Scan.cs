@@ -17,7 +17,7 @@ internal static class Scan
     {
         RangeQuery query = new(range)
         {
-            Revision = revision,
+            Revision = new Revision(revision),
             SortOrder = isDescending ? SortOrder.Descend : SortOrder.None,
         };
         while (true)

@@ -38,7 +38,7 @@ internal sealed class SeenRecord<TKey, TValue>
     }
 
     /// <summary>The revision of the record; 0: it is missing.</summary>
-    public long Revision => pair?.ModRevision ?? 0;
+    public long Revision => pair?.ModRevision.Number ?? 0;
 
     public long Lease => pair?.Lease ?? 0;
 
@@ -119,7 +119,7 @@ internal sealed class SeenRecord<TKey, TValue>
         // An entry that this write relies on must be there at the end: a rebuild may delete one that is stale now.
         if (index.IsUnique || present is not null)
         {
-            conditions.Add(ModRevision(key) == (present?.ModRevision ?? 0));
+            conditions.Add(ModRevision(key) == (present?.ModRevision.Number ?? 0));
         }
 
         if (present is null || present.Lease != lease)

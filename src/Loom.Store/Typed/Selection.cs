@@ -39,7 +39,7 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
         string id = Index is null ? Map.IdOf(pair) : KeyText.Of(pair.Value);
         KeyValue? record =
             Index is null ? pair
-            : Reader.Range(new RangeQuery(KeyRange.Single(Map.KeyOf(id))) { Revision = at.Number }).Pairs is [{ } found]
+            : Reader.Range(new RangeQuery(KeyRange.Single(Map.KeyOf(id))) { Revision = at }).Pairs is [{ } found]
                 ? found
             : null;
         bytes = record is null ? 0 : Chunks.LengthOf(record.Value);
@@ -51,7 +51,7 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
         // A process that does not know the index leaves its entries behind. They must not give wrong records.
         TValue value = Map.ReadValue(Reader, id, record, at.Number);
         return Index is null || Index.EntryOfStored(id, value) == KeyText.Of(pair.Key)
-            ? new LoomRecord<TKey, TValue>(Map.ReadKey(id), value, new Revision(record.ModRevision))
+            ? new LoomRecord<TKey, TValue>(Map.ReadKey(id), value, record.ModRevision)
             : null;
     }
 }

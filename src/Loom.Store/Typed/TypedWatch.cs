@@ -25,8 +25,8 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
             for (int i = 0; i < batch.Events.Count; i++)
             {
                 WatchEvent change = batch.Events[i];
-                Revision at = new(change.Pair.ModRevision);
-                bool isLast = i + 1 == batch.Events.Count || batch.Events[i + 1].Pair.ModRevision != at.Number;
+                Revision at = change.Pair.ModRevision;
+                bool isLast = i + 1 == batch.Events.Count || batch.Events[i + 1].Pair.ModRevision != at;
                 TKey key = readKey(change.Pair);
                 TValue? value = change.Kind == WatchEventKind.Put ? readValue(change.Pair, at.Number) : default;
                 yield return new(change.Kind, key, value, Previous(key, change), at, isLast ? at.Next : at);
@@ -39,7 +39,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         try
         {
             return change.Previous is { } old
-                ? new(key, readValue(old, change.Pair.ModRevision - 1), new Revision(old.ModRevision))
+                ? new(key, readValue(old, change.Pair.ModRevision.Number - 1), old.ModRevision)
                 : null;
         }
         catch (LoomException fault) when (fault.Code is LoomErrorCode.Compacted or LoomErrorCode.UnreadableRecord)

@@ -11,7 +11,7 @@ internal static class WatchEnds
                 CultureInfo.InvariantCulture,
                 $"LOOM1012: the watch needs revision {from}, and the history below {compacted} is compacted. Read the keys again, and watch from the revision after that of the answer."
             ),
-            compacted
+            new Revision(compacted)
         );
 
     public static LoomException NewEpoch(long epoch, long compacted) =>
@@ -21,7 +21,7 @@ internal static class WatchEnds
                 CultureInfo.InvariantCulture,
                 $"LOOM1040: the state was taken up again from a backup (epoch {epoch}): revisions of before are not of this history. Read the keys again, and watch from the revision after that of the answer."
             ),
-            compacted
+            new Revision(compacted)
         );
 
     public static LoomException Lost() =>

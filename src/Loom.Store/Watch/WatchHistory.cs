@@ -83,7 +83,7 @@ internal static class WatchHistory
     /// <summary>The pair before an event; null: none, or it is compacted.</summary>
     public static KeyValue? Previous(Func<StateGeneration> current, PublishedEvent change)
     {
-        long at = change.Plain.Pair.ModRevision - 1;
+        long at = change.Plain.Pair.ModRevision.Number - 1;
         while (true)
         {
             StateGeneration state = current();

@@ -113,7 +113,7 @@ public sealed class SerializabilityTests
                 .. log.Select(pair =>
                     LoomSerializer.Json<TransactionRecord>().Deserialize(pair.Value) with
                     {
-                        Revision = pair.ModRevision,
+                        Revision = pair.ModRevision.Number,
                     }
                 ),
             ];

@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 
@@ -105,7 +106,7 @@ internal sealed class AdviceTests
     [Test]
     public async Task Alarms()
     {
-        await node.Store.RaiseAlarmAsync(AlarmKind.Corrupt, 0x1001);
+        await node.Store.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(0x1001));
         string refused = await RefusedAsync("LOOM1024", "put", "a", "2");
         Assert.That(
             refused,
@@ -119,7 +120,7 @@ internal sealed class AdviceTests
         await Advice.FollowAsync(refused, "etcdctl alarm disarm", node.Endpoint);
         Assert.That((await LoomAsync("put", "a", "2")).Code, Is.Zero);
 
-        await node.Store.RaiseAlarmAsync(AlarmKind.NoSpace, 0x1001);
+        await node.Store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
         Assert.That(await RefusedAsync("LOOM1023", "put", "a", "3"), Does.Contain("etcdctl alarm disarm"));
         string status = (await LoomAsync("status")).Output;
         Assert.That(status, Does.Contain("A call raised it"));

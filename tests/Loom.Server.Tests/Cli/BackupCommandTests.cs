@@ -66,7 +66,7 @@ internal sealed class BackupCommandTests
         );
         Assert.That(await File.ReadAllTextAsync(file), Is.EqualTo("precious"));
         Assert.That((await BackUpAsync("--force")).Code, Is.Zero);
-        Assert.That(LoomBackup.Verify(file).Revision, Is.EqualTo(3));
+        Assert.That(LoomBackup.Verify(file).Revision.Number, Is.EqualTo(3));
     }
 
     [Test]
@@ -81,7 +81,7 @@ internal sealed class BackupCommandTests
                 (0, "note: no quorum; the backup holds what this member has applied, and may lack the newest writes\n")
             )
         );
-        Assert.That(LoomBackup.Verify(file).Revision, Is.EqualTo(3));
+        Assert.That(LoomBackup.Verify(file).Revision.Number, Is.EqualTo(3));
     }
 
     [Test]

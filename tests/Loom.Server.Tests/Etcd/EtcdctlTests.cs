@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Server.Tests.Hosting;
 
 namespace Loom.Server.Tests.Etcd;
@@ -138,8 +139,8 @@ internal sealed class EtcdctlTests
         await using TestNode own = await TestNode.StartAsync();
         string Ctl(params string[] arguments) => Interop.Run("etcdctl", ["--endpoints", own.Endpoint, .. arguments]);
         Assert.That(Ctl("alarm", "list"), Is.Empty);
-        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, 7);
-        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, 7);
+        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, new MemberId(7));
+        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, new MemberId(7));
         Assert.That(Ctl("alarm", "list"), Is.EqualTo("memberID:7 alarm:NOSPACE \n"), "both of ours are one of etcd's");
         Assert.That(Ctl("endpoint", "status"), Does.Contain("memberID:7 alarm:NOSPACE "));
         Assert.That(
@@ -190,7 +191,7 @@ internal sealed class EtcdctlTests
                     CountOnly = true,
                 }
             );
-            Assert.That((report.Revision, report.Keys), Is.EqualTo((all.Header.Revision, all.Count)));
+            Assert.That((report.Revision.Number, report.Keys), Is.EqualTo((all.Header.Revision, all.Count)));
         }
         finally
         {

@@ -24,7 +24,7 @@ internal sealed class WatchChecker
     public void Delivered(int member, int follower, WatchBatch batch)
     {
         long last = Through(member, follower);
-        foreach (IGrouping<long, WatchEvent> revision in batch.Events.GroupBy(change => change.Pair.ModRevision))
+        foreach (IGrouping<long, WatchEvent> revision in batch.Events.GroupBy(change => change.Pair.ModRevision.Number))
         {
             if (revision.Key != last + 1)
             {

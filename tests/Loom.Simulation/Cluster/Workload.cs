@@ -160,7 +160,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
         operation.Reads.Add(
             pair is null
                 ? new(key, 0, 0, 0, 0)
-                : new(key, ValueOf(pair.Value.Span), pair.ModRevision, pair.CreateRevision, pair.Version)
+                : new(key, ValueOf(pair.Value.Span), pair.ModRevision.Number, pair.CreateRevision.Number, pair.Version)
         );
 
     private Command ToCommand(ClientOperation operation)

@@ -23,8 +23,8 @@ internal sealed class BatchHashTests
         ("a lease's time", new LeaseGrantCommand(7, 60), new LeaseGrantCommand(7, 61)),
         (
             "an alarm's member",
-            new AlarmCommand(true, new Alarm(AlarmKind.LowDisk, 1)),
-            new AlarmCommand(true, new Alarm(AlarmKind.LowDisk, 2))
+            new AlarmCommand(true, new Alarm(AlarmKind.LowDisk, new MemberId(1))),
+            new AlarmCommand(true, new Alarm(AlarmKind.LowDisk, new MemberId(2)))
         ),
         (
             "a password",

@@ -158,7 +158,7 @@ internal sealed class ConcurrencyTests
             ",",
             all.Pairs.Select(pair => $"{pair.Key.Span[0]}:{BitConverter.ToInt32(pair.Value.Span)}")
         );
-        if (expected != actual || all.Pairs.Any(pair => pair.ModRevision != all.Revision.Number))
+        if (expected != actual || all.Pairs.Any(pair => pair.ModRevision != all.Revision))
         {
             throw new InvalidOperationException($"torn at {all.Revision}: {actual} instead of {expected}");
         }

@@ -111,7 +111,7 @@ internal sealed class HugeEntryTests
     private static long Count(LoomStateMachine machine, long revision)
     {
         new LocalReads(machine).Range(
-            new RangeQuery(KeyRange.Prefix("k"u8.ToArray())) { CountOnly = true, Revision = revision },
+            new RangeQuery(KeyRange.Prefix("k"u8.ToArray())) { CountOnly = true, Revision = new Revision(revision) },
             out RangeResult? result
         );
         return result!.Count;

@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Store.Audit;
 using Loom.Store.Commands;
 using Loom.Store.Rules;
@@ -38,8 +39,8 @@ internal sealed class AuditFeedTests : AuditFixture
         AssertRefused(async () => await ann.PutAsync(Bytes("c"), default, 0xAB), LoomErrorCode.LeaseNotFound);
         Revision last = (await root.DeleteAsync(KeyRange.Prefix("a/"))).Revision;
         await root.CompactAsync(new Revision(3));
-        await root.RaiseAlarmAsync(AlarmKind.NoSpace, 0x1F);
-        await root.DisarmAlarmAsync(AlarmKind.NoSpace, 0x1F);
+        await root.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
+        await root.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
         await root.Auth.ChangePasswordAsync("ann", "a new secret");
         await root.Auth.RevokePermissionAsync("all", KeyRange.All);
         await root.Auth.RevokeRoleAsync("ann", "all");
@@ -172,7 +173,7 @@ internal sealed class AuditFeedTests : AuditFixture
         await PutAsync(cluster[0], "a");
         Raft.Member added = await cluster[1]
             .Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", Raft.MemberRole.Learner);
-        await cluster[1].Cluster.RemoveAsync(added.Id.Value);
+        await cluster[1].Cluster.RemoveAsync(added.Id);
         await PutAsync(cluster[2], "b");
         List<AuditRecord> first = await ReadAllAsync(cluster[0]);
         first = first[..(first.FindIndex(record => Line(record) == "Host put +b") + 1)];

@@ -22,7 +22,7 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
 
         await (await root.OpenBackupAsync()).DisposeAsync();
         MemberId stranger = new(0xAB);
-        Assert.That(async () => await root.Cluster.RemoveAsync(stranger.Value), Throws.InstanceOf<LoomException>());
+        Assert.That(async () => await root.Cluster.RemoveAsync(stranger), Throws.InstanceOf<LoomException>());
 
         Assert.That(await LinesAsync(store, new() { User = "ann" }), Is.Empty);
         Assert.That(

@@ -1,4 +1,5 @@
 using CsCheck;
+using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.TestSupport;
@@ -41,11 +42,11 @@ internal sealed class CommandCodecTests
             new RangeQuery(range)
             {
                 Limit = numbers[0],
-                Revision = numbers[1],
-                MinModRevision = numbers[2],
-                MaxModRevision = numbers[3],
-                MinCreateRevision = numbers[4],
-                MaxCreateRevision = numbers[5],
+                Revision = new Revision(numbers[1]),
+                MinModRevision = new Revision(numbers[2]),
+                MaxModRevision = new Revision(numbers[3]),
+                MinCreateRevision = new Revision(numbers[4]),
+                MaxCreateRevision = new Revision(numbers[5]),
                 SortOrder = (SortOrder)order,
                 SortTarget = (SortTarget)target,
                 KeysOnly = keys,
@@ -126,7 +127,7 @@ internal sealed class CommandCodecTests
             (Command)new LeaseExpireCommand(term, [.. ids.Distinct().Order()])
         ),
         Gen.Select(Gen.Int[1, 3], Gen.ULong, Gen.Bool, Gen.Bool, (kind, member, automatic, raises) =>
-            (Command)new AlarmCommand(raises, new Alarm((AlarmKind)kind, member, automatic))
+            (Command)new AlarmCommand(raises, new Alarm((AlarmKind)kind, new MemberId(member), automatic))
         )
     );
 

@@ -118,7 +118,7 @@ internal sealed partial class EachKindTests
     [Test]
     public void Each_kind_of_event_reaches_a_watcher_and_a_configuration([Values] WatchEventKind kind)
     {
-        WatchEvent change = new(kind, new KeyValue("a"u8.ToArray(), default, 1, 1, 1, 0));
+        WatchEvent change = new(kind, new KeyValue("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, 0));
         Assert.That(new Watcher(new WatchQuery(KeyRange.All), null!).Wants(new PublishedEvent(change)), Is.True);
         Assert.That(new ConfigurationPairs(LoomConfigurationOptions.Create("", null)).Take(change), Is.Null);
     }

@@ -37,17 +37,17 @@ internal sealed class QuotaHistoryTests
             await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync(Note, new byte[100_000]))
         )!;
         Assert.That(
-            (refused.Code, store.Status.CompactRevision),
+            (refused.Code, store.Status.CompactRevision.Number),
             Is.EqualTo((LoomErrorCode.NoSpace, -1L)),
             "what is younger than three minutes stays"
         );
 
         await PassAsync(time, TimeSpan.FromHours(1), () =>
-            store.Status.Alarms.Count == 0 && store.Status.CompactRevision > 0
+            store.Status.Alarms.Count == 0 && store.Status.CompactRevision.Number > 0
         );
 
         await store.PutAsync(Note, "81"u8.ToArray());
-        Assert.That(store.Status.CompactRevision, Is.EqualTo(deleted.Number));
+        Assert.That(store.Status.CompactRevision, Is.EqualTo(deleted));
         Assert.That(store.Status.SizeInUseBytes, Is.LessThan(10_000));
         Assert.That(
             log.Lines.Count(line => line.Contains("History older than 3 minutes is dropped", StringComparison.Ordinal)),
@@ -67,11 +67,11 @@ internal sealed class QuotaHistoryTests
         }
 
         await PassAsync(time, TimeSpan.FromMinutes(4), () => false);
-        Assert.That(store.Status.CompactRevision, Is.EqualTo(-1), "history stays while there is room");
+        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(-1), "history stays while there is room");
 
         await store.PutAsync(Note, new byte[300_000]);
         Assert.That(store.Status.Alarms, Is.Empty);
-        Assert.That(store.Status.CompactRevision, Is.EqualTo(9));
+        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(9));
     }
 
     // etcd raises the alarm where the put is applied: the member that takes it may have a larger quota, or none.
@@ -87,7 +87,7 @@ internal sealed class QuotaHistoryTests
         await UntilAsync(() => store.Status.Alarms.Count == 1);
         Assert.That(
             store.Status.Alarms[0],
-            Is.EqualTo(new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId.Value, IsAutomatic: true))
+            Is.EqualTo(new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, IsAutomatic: true))
         );
     }
 

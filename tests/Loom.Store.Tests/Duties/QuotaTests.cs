@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
@@ -25,7 +26,7 @@ internal sealed class QuotaTests
         Assert.That(written, Is.InRange(90, 97), "a thousand bytes each, and a little more");
         Assert.That(
             store.Status.Alarms,
-            Is.EqualTo(new[] { new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId.Value, IsAutomatic: true) }),
+            Is.EqualTo(new[] { new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, IsAutomatic: true) }),
             "raised before the caller was answered"
         );
 
@@ -88,11 +89,11 @@ internal sealed class QuotaTests
     public async Task An_operator_s_alarm_stays()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _);
-        await store.RaiseAlarmAsync(AlarmKind.NoSpace, 0x1001);
+        await store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
         await Task.Delay(700);
         Assert.That(store.Status.Alarms, Has.Count.EqualTo(1));
         await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]));
-        await store.DisarmAlarmAsync(AlarmKind.NoSpace, 0x1001);
+        await store.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
     }
 
@@ -133,10 +134,10 @@ internal sealed class QuotaTests
             await store.PutAsync("a"u8.ToArray(), new byte[] { (byte)i });
         }
 
-        await UntilAsync(() => store.Status.CompactRevision > 0);
-        long compacted = store.Status.CompactRevision;
+        await UntilAsync(() => store.Status.CompactRevision.Number > 0);
+        long compacted = store.Status.CompactRevision.Number;
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
-        await UntilAsync(() => store.Status.CompactRevision > compacted);
+        await UntilAsync(() => store.Status.CompactRevision.Number > compacted);
     }
 
     private static async Task<int> FillAsync(LoomStore store)

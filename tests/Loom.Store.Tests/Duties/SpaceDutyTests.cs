@@ -42,13 +42,16 @@ internal sealed class SpaceDutyTests
     {
         SpaceDuty duty = new(Quota, MinFree);
         SpaceOrders low = duty.Look(Well with { FreeBytes = 99 });
-        Assert.That(low.Alarms, Is.EqualTo(new[] { new AlarmCommand(true, new Alarm(AlarmKind.LowDisk, 1, true)) }));
+        Assert.That(
+            low.Alarms,
+            Is.EqualTo(new[] { new AlarmCommand(true, new Alarm(AlarmKind.LowDisk, new MemberId(1), true)) })
+        );
         Assert.That(low.Refusal, Is.Null, "the other two commit without it");
         AlarmTable raised = AlarmTable.Empty.With(low.Alarms[0].Alarm);
         Assert.That(duty.Look(Well with { FreeBytes = 110, Alarms = raised }).Alarms, Is.Empty, "at the edge it stays");
         Assert.That(
             duty.Look(Well with { FreeBytes = 125, Alarms = raised }).Alarms,
-            Is.EqualTo(new[] { new AlarmCommand(false, new Alarm(AlarmKind.LowDisk, 1, true)) })
+            Is.EqualTo(new[] { new AlarmCommand(false, new Alarm(AlarmKind.LowDisk, new MemberId(1), true)) })
         );
         Assert.That(duty.Look(Well with { FreeBytes = 101 }).Alarms, Is.Empty);
     }
@@ -119,14 +122,14 @@ internal sealed class SpaceDutyTests
     public void What_this_member_raised_for_the_quota_it_takes_back_when_there_is_space()
     {
         SpaceDuty duty = new(Quota, MinFree);
-        AlarmTable raised = AlarmTable.Empty.With(new Alarm(AlarmKind.NoSpace, 1, true));
+        AlarmTable raised = AlarmTable.Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(1), true));
         Assert.That(duty.Look(Well with { Alarms = raised, InUseBytes = 901 }).Alarms, Is.Empty);
         Assert.That(duty.Look(Well with { Alarms = raised, InUseBytes = 899 }).Alarms.Single().Raises, Is.False);
         Assert.That(
             duty.Look(
                 Well with
                 {
-                    Alarms = AlarmTable.Empty.With(new Alarm(AlarmKind.NoSpace, 1)),
+                    Alarms = AlarmTable.Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(1))),
                     InUseBytes = 1,
                 }
             ).Alarms,
@@ -134,7 +137,12 @@ internal sealed class SpaceDutyTests
             "an operator's stays"
         );
         Assert.That(
-            duty.Look(Well with { Alarms = AlarmTable.Empty.With(new Alarm(AlarmKind.Corrupt, 1, true)) }).Alarms,
+            duty.Look(
+                Well with
+                {
+                    Alarms = AlarmTable.Empty.With(new Alarm(AlarmKind.Corrupt, new MemberId(1), true)),
+                }
+            ).Alarms,
             Is.Empty,
             "and so does CORRUPT"
         );
@@ -153,20 +161,20 @@ internal sealed class SpaceDutyTests
     {
         SpaceDuty duty = new(Quota, MinFree);
         AlarmTable foreign = AlarmTable
-            .Empty.With(new Alarm(AlarmKind.NoSpace, 2, true))
+            .Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(2), true))
             .With(LowDisk(3))
             .With(LowDisk(9))
-            .With(new Alarm(AlarmKind.NoSpace, 9, true));
+            .With(new Alarm(AlarmKind.NoSpace, new MemberId(9), true));
         Assert.That(duty.Look(Well with { Alarms = foreign }).Alarms, Is.Empty, "a follower leaves others alone");
         Assert.That(
             duty.Look(Well with { Leads = true, Alarms = foreign })
-                .Alarms.Select(command => (command.Raises, command.Alarm.Kind, command.Alarm.Member)),
+                .Alarms.Select(command => (command.Raises, command.Alarm.Kind, command.Alarm.Member.Value)),
             Is.EqualTo(new[] { (false, AlarmKind.NoSpace, 9ul), (false, AlarmKind.LowDisk, 9ul) }),
             "2 and 3 are there and answer for themselves"
         );
         Assert.That(
             duty.Look(Well with { Leads = true, Alarms = foreign, Peers = [Peer(2, 0, connected: false), Peer(3, 1)] })
-                .Alarms.Select(command => (command.Alarm.Kind, command.Alarm.Member)),
+                .Alarms.Select(command => (command.Alarm.Kind, command.Alarm.Member.Value)),
             Is.EqualTo(new[] { (AlarmKind.NoSpace, 2ul), (AlarmKind.NoSpace, 9ul), (AlarmKind.LowDisk, 9ul) }),
             "2 is silent, and the state is small"
         );
@@ -176,7 +184,7 @@ internal sealed class SpaceDutyTests
     public void An_unwatched_disk_is_never_low() =>
         Assert.That(new SpaceDuty(Quota, 0).Look(Well with { FreeBytes = 0 }).Alarms, Is.Empty);
 
-    private static Alarm LowDisk(ulong member) => new(AlarmKind.LowDisk, member, IsAutomatic: true);
+    private static Alarm LowDisk(ulong member) => new(AlarmKind.LowDisk, new MemberId(member), IsAutomatic: true);
 
     private static Member Member(ulong id, MemberRole role = MemberRole.Voter) =>
         new(new MemberId(id), id, $"m{id}", "dc", role, [], []);

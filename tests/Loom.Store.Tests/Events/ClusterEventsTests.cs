@@ -83,7 +83,7 @@ internal sealed class ClusterEventsTests
         await ThreeMembers.UntilAsync(() => cluster[1].Status.Raft.Peers.All(peer => peer.Connected));
         Member added = await cluster[0].Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", MemberRole.Learner);
         await UntilAsync(cluster[0], e => e is { Name: "MemberAdded", Member: "m1" } && e.Text.Contains("m3 in dc3"));
-        await cluster[0].Cluster.RemoveAsync(added.Id.Value);
+        await cluster[0].Cluster.RemoveAsync(added.Id);
         await UntilAsync(cluster[0], e => e is { Name: "MemberRemoved", Member: "m1" });
         await UntilAsync(cluster[1], e => e is { Name: "MemberChangeAsked", Member: "m0" });
 

@@ -47,7 +47,7 @@ internal sealed class JobAnswerTests
         Assert.That(result.Succeeded);
         Assert.That(
             store.Get(B("result")),
-            Has.Property("Version").EqualTo(1).And.Property("ModRevision").EqualTo(result.Revision.Number)
+            Has.Property("Version").EqualTo(1).And.Property("ModRevision").EqualTo(result.Revision)
         );
     }
 
@@ -90,7 +90,7 @@ internal sealed class JobAnswerTests
         string second = (await jobs.EnqueueAsync(default)).Id;
         JobClaim given = await worker.NextAsync();
         await using JobClaim kept = await worker.NextAsync();
-        await store.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId.Value);
+        await store.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId);
         await given.DisposeAsync();
         Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])[first]));
         Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])[second]));

@@ -23,7 +23,7 @@ internal sealed class LoomElectionTests
         await UntilAsync(() => seen.Count == 3);
         LeaderSeen leader = (await election.GetLeaderAsync(ReadConsistency.Local))!;
         Assert.That(
-            (leader.Leader.CreateRevision, leader.Leader.Lease, leader.Leader.Version),
+            (leader.Leader.CreateRevision.Number, leader.Leader.Lease, leader.Leader.Version),
             Is.EqualTo((east.Token.Revision.Number, east.Lease, 3L))
         );
         await UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 2);

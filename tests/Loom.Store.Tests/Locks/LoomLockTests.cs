@@ -90,7 +90,7 @@ internal sealed class LoomLockTests
         Assert.That(System.Text.Encoding.ASCII.GetString(pair.Key.Span), Is.EqualTo($"jobs/{hold.Lease:x}"));
         Assert.That(
             (pair.Lease, pair.Value.Length, hold.Token.Revision.Number),
-            Is.EqualTo((hold.Lease, 0, pair.CreateRevision))
+            Is.EqualTo((hold.Lease, 0, pair.CreateRevision.Number))
         );
         Assert.That(
             new LockQueue(store, "a"u8.ToArray()).KeyOf(-31).ToArray(),
@@ -165,7 +165,7 @@ internal sealed class LoomLockTests
         Assert.That(refused.Message, Does.StartWith("LOOM1070: ").And.Contain("not applied"));
         Assert.That(async () => await old.Store.DeleteAsync(KeyRange.All), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await old.ProclaimAsync(Key), Throws.TypeOf<FenceLostException>());
-        Assert.That(store.Get(Key)!.ModRevision, Is.EqualTo(last.Number));
+        Assert.That(store.Get(Key)!.ModRevision, Is.EqualTo(last));
         await old.DisposeAsync();
         Assert.That((await now.Store.DeleteAsync(KeyRange.Single(Key))).Deleted, Is.EqualTo(1));
     }

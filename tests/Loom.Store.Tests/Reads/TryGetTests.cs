@@ -34,7 +34,7 @@ internal sealed class TryGetTests
             Revision at = await store.PutAsync(Key, written);
             ArrayBufferWriter<byte> value = new();
             value.Write(Key);
-            Assert.That((store.TryGet(Key, value, out long revision), revision), Is.EqualTo((true, at.Number)));
+            Assert.That((store.TryGet(Key, value, out Revision revision), revision), Is.EqualTo((true, at)));
             Assert.That(value.WrittenSpan.SequenceEqual([.. Key, .. written]), Is.True, $"{bytes} bytes");
         }
     }
@@ -45,7 +45,10 @@ internal sealed class TryGetTests
         ArrayBufferWriter<byte> value = new();
         await store.PutAsync(Key, Key);
         await store.DeleteAsync(KeyRange.Single(Key));
-        Assert.That((store.TryGet(Key, value, out long revision), revision), Is.EqualTo((false, 0L)));
+        Assert.That(
+            (store.TryGet(Key, value, out Revision revision), revision),
+            Is.EqualTo((false, default(Revision)))
+        );
         Assert.That(() => store.TryGet(default, value, out _), Throws.InstanceOf<LoomException>());
         await store.DisposeAsync();
         Assert.That(() => store.TryGet(Key, value, out _), Throws.InstanceOf<ObjectDisposedException>());

@@ -199,7 +199,7 @@ internal sealed class CheckpointDirectory : IDisposable
             uint hash = HistoryHash.Compute(machine.Index, machine.Records, at, compacted, default);
             List<KeyValue> pairs = [];
             RangeReads.InKeyOrder(
-                new RangeQuery(new KeyRange(Key(0), Key(999_999))) { Revision = at },
+                new RangeQuery(new KeyRange(Key(0), Key(999_999))) { Revision = new Revision(at) },
                 machine.Current.View,
                 pairs
             );

@@ -111,7 +111,7 @@ internal sealed class SpaceReclaimTests
                     new RangeQuery(new KeyRange(CheckpointDirectory.Key(0), CheckpointDirectory.Key(999_999))),
                     out RangeResult? all
                 );
-                Assert.That(all!.Pairs.Max(pair => pair.ModRevision), Is.LessThanOrEqualTo(all.Revision.Number));
+                Assert.That(all!.Pairs.Max(pair => pair.ModRevision.Number), Is.LessThanOrEqualTo(all.Revision.Number));
                 Interlocked.Increment(ref reads);
             }),
             Start(() =>

@@ -101,7 +101,7 @@ internal sealed class ModelTests
         (
             1,
             Gen.Select(Gen.Int[1, 3], Gen.ULong[1, 2], Gen.Bool, (kind, member, raises) =>
-                (Command)new AlarmCommand(raises, new Alarm((AlarmKind)kind, member))
+                (Command)new AlarmCommand(raises, new Alarm((AlarmKind)kind, new MemberId(member)))
             )
         )
     );
@@ -222,13 +222,16 @@ internal sealed class ModelTests
             {
                 LoomErrorCode expected = model.Range(range, revision, out List<KeyValue> pairs);
                 Assert.That(
-                    reads.Range(new RangeQuery(range) { Revision = revision }, out RangeResult? result),
+                    reads.Range(new RangeQuery(range) { Revision = new Revision(revision) }, out RangeResult? result),
                     Is.EqualTo(expected)
                 );
                 if (result is not null)
                 {
                     Assert.That(result.Pairs.Select(Text), Is.EqualTo(pairs.Select(Text)));
-                    reads.Range(new RangeQuery(range) { Revision = revision, Limit = 1 }, out RangeResult? first);
+                    reads.Range(
+                        new RangeQuery(range) { Revision = new Revision(revision), Limit = 1 },
+                        out RangeResult? first
+                    );
                     Assert.That(
                         (first!.Count, first.More, first.Pairs.Count),
                         Is.EqualTo((pairs.Count, pairs.Count > 1, Math.Min(1, pairs.Count)))

@@ -31,7 +31,9 @@ internal sealed class NaiveStore
     /// <summary>1 when the alarm is or was active.</summary>
     public long Alarm(bool raises, Alarm alarm)
     {
-        bool changed = raises ? alarms.Add((alarm.Kind, alarm.Member)) : alarms.Remove((alarm.Kind, alarm.Member));
+        bool changed = raises
+            ? alarms.Add((alarm.Kind, alarm.Member.Value))
+            : alarms.Remove((alarm.Kind, alarm.Member.Value));
         return raises || changed ? 1 : 0;
     }
 
@@ -219,8 +221,8 @@ internal sealed class NaiveStore
         state[key] = new KeyValue(
             put.Key,
             put.IgnoreValue ? old!.Value : put.Value,
-            old?.CreateRevision ?? revision,
-            revision,
+            new Revision(old?.CreateRevision.Number ?? revision),
+            new Revision(revision),
             (old?.Version ?? 0) + 1,
             put.IgnoreLease ? old!.Lease : put.Lease
         );
@@ -241,7 +243,7 @@ internal sealed class NaiveStore
             staged.Add(
                 new WatchEvent(
                     WatchEventKind.Delete,
-                    new KeyValue(state[key].Key, default, 0, Revision + 1, 0, 0),
+                    new KeyValue(state[key].Key, default, default, new Revision(Revision + 1), 0, 0),
                     Now.GetValueOrDefault(key)
                 )
             );
@@ -263,8 +265,8 @@ internal sealed class NaiveStore
                 compare.Target switch
                 {
                     CompareTarget.Version => pair.Version.CompareTo(compare.Number),
-                    CompareTarget.Create => pair.CreateRevision.CompareTo(compare.Number),
-                    CompareTarget.Mod => pair.ModRevision.CompareTo(compare.Number),
+                    CompareTarget.Create => pair.CreateRevision.Number.CompareTo(compare.Number),
+                    CompareTarget.Mod => pair.ModRevision.Number.CompareTo(compare.Number),
                     CompareTarget.Lease => pair.Lease.CompareTo(compare.Number),
                     _ => string.CompareOrdinal(Text(pair.Value), Text(compare.Value)),
                 }

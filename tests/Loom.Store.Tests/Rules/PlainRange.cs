@@ -16,14 +16,19 @@ internal static class PlainRange
         }
 
         bool isFiltered =
-            (query.MinModRevision | query.MaxModRevision | query.MinCreateRevision | query.MaxCreateRevision) != 0;
+            (
+                query.MinModRevision.Number
+                | query.MaxModRevision.Number
+                | query.MinCreateRevision.Number
+                | query.MaxCreateRevision.Number
+            ) != 0;
         bool fetchesAll = query.Limit <= 0 || query.SortOrder != SortOrder.None || isFiltered;
         IEnumerable<KeyValue> found = fetchesAll ? all : all.Take((int)query.Limit + 1);
         found = found.Where(pair =>
-            (query.MinModRevision == 0 || pair.ModRevision >= query.MinModRevision)
-            && (query.MaxModRevision == 0 || pair.ModRevision <= query.MaxModRevision)
-            && (query.MinCreateRevision == 0 || pair.CreateRevision >= query.MinCreateRevision)
-            && (query.MaxCreateRevision == 0 || pair.CreateRevision <= query.MaxCreateRevision)
+            (query.MinModRevision.Number == 0 || pair.ModRevision >= query.MinModRevision)
+            && (query.MaxModRevision.Number == 0 || pair.ModRevision <= query.MaxModRevision)
+            && (query.MinCreateRevision.Number == 0 || pair.CreateRevision >= query.MinCreateRevision)
+            && (query.MaxCreateRevision.Number == 0 || pair.CreateRevision <= query.MaxCreateRevision)
         );
         SortOrder order =
             query.SortTarget != SortTarget.Key && query.SortOrder == SortOrder.None
@@ -57,8 +62,8 @@ internal static class PlainRange
         target switch
         {
             SortTarget.Version => x.Version.CompareTo(y.Version),
-            SortTarget.Create => x.CreateRevision.CompareTo(y.CreateRevision),
-            SortTarget.Mod => x.ModRevision.CompareTo(y.ModRevision),
+            SortTarget.Create => x.CreateRevision.Number.CompareTo(y.CreateRevision.Number),
+            SortTarget.Mod => x.ModRevision.Number.CompareTo(y.ModRevision.Number),
             SortTarget.Value => x.Value.Span.SequenceCompareTo(y.Value.Span),
             _ => x.Key.Span.SequenceCompareTo(y.Key.Span),
         };

@@ -37,11 +37,11 @@ internal sealed class RangeRuleTests
                     SortTarget = (SortTarget)target,
                     KeysOnly = kind < 4,
                     CountOnly = kind == 11,
-                    MinModRevision = bounds.Item1,
-                    MaxModRevision = bounds.Item2,
-                    MinCreateRevision = bounds.Item3,
-                    MaxCreateRevision = bounds.Item4,
-                    Revision = revision > 25 ? 0 : revision,
+                    MinModRevision = new Revision(bounds.Item1),
+                    MaxModRevision = new Revision(bounds.Item2),
+                    MinCreateRevision = new Revision(bounds.Item3),
+                    MaxCreateRevision = new Revision(bounds.Item4),
+                    Revision = new Revision(revision > 25 ? 0 : revision),
                 }
         );
 
@@ -80,7 +80,7 @@ internal sealed class RangeRuleTests
                             .Select(put => put.Put)
                             .DistinctBy(put => Convert.ToHexString(put.Key.Span)),
                     ];
-                    RangeQuery[] now = [.. queries.Where(query => query.Revision == 0)];
+                    RangeQuery[] now = [.. queries.Where(query => query.Revision.Number == 0)];
                     ApplyResult applied = ModelTests.Apply(
                         machine,
                         [
@@ -121,7 +121,7 @@ internal sealed class RangeRuleTests
                 }
             )
                 .Pairs[0]
-                .ModRevision,
+                .ModRevision.Number,
             Is.EqualTo(Keys + 1)
         );
         Assert.That(Range(machine, new RangeQuery(Big) { CountOnly = true }).Count, Is.EqualTo(Keys));
@@ -154,7 +154,10 @@ internal sealed class RangeRuleTests
         }
 
         long filtered = records.Reads;
-        Assert.That(Range(machine, new RangeQuery(Big) { MinModRevision = Keys }).Pairs, Has.Count.EqualTo(2));
+        Assert.That(
+            Range(machine, new RangeQuery(Big) { MinModRevision = new Revision(Keys) }).Pairs,
+            Has.Count.EqualTo(2)
+        );
         Assert.That(
             Range(machine, new RangeQuery(Big) { Limit = 5 }) is { More: true, Count: Keys, Pairs.Count: 5 },
             Is.True

@@ -113,11 +113,11 @@ internal sealed class RequestWorkTests
             await store.PutAsync(Key(i), A);
         }
 
-        await RefusedAsync(new([], [put, new RangeOperation(new RangeQuery(Big) { Revision = full.Number })], []));
+        await RefusedAsync(new([], [put, new RangeOperation(new RangeQuery(Big) { Revision = full })], []));
 
         // Nor what else is in them: so they are read for their keys and for their order, too.
         await RefusedAsync(
-            new([], [put, new RangeOperation(new RangeQuery(Big) { Revision = full.Number, KeysOnly = true })], [])
+            new([], [put, new RangeOperation(new RangeQuery(Big) { Revision = full, KeysOnly = true })], [])
         );
         Assert.That(
             (
@@ -214,7 +214,7 @@ internal sealed class RequestWorkTests
         index.Put(Key(1), new RecordKey(3, 0), 3, 1, new RecordMark(0, 65 << 20));
         index.Publish();
         using MemoryRecordStore none = new();
-        Operation gone = new RangeOperation(new RangeQuery(KeyRange.Prefix("a")) { Revision = 1 });
+        Operation gone = new RangeOperation(new RangeQuery(KeyRange.Prefix("a")) { Revision = new Revision(1) });
         Operation reads = new NestedOperation(
             new([new Compare(Big, CompareTarget.Value, CompareResult.Equal, 0, A)], [new PutOperation(A, A)], [])
         );

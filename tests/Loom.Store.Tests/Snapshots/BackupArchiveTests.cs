@@ -22,9 +22,9 @@ internal sealed class BackupArchiveTests
         Assert.That(
             report,
             Has.Property("Revision")
-                .EqualTo(6)
+                .EqualTo(new Revision(6))
                 .And.Property("CompactRevision")
-                .EqualTo(3)
+                .EqualTo(new Revision(3))
                 .And.Property("Keys")
                 .EqualTo(2)
                 .And.Property("Index")

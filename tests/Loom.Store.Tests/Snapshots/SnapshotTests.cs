@@ -159,7 +159,7 @@ internal sealed class SnapshotTests
         Install(target, header, chunks);
         Assert.That((chunks.Count, target.Revision, target.Index.LiveKeys), Is.EqualTo((0, 1L, 0L)));
         Put(target, "k", "v");
-        Assert.That(new LocalReads(target).Get("k"u8.ToArray())!.ModRevision, Is.EqualTo(2));
+        Assert.That(new LocalReads(target).Get("k"u8.ToArray())!.ModRevision.Number, Is.EqualTo(2));
     }
 
     [Test]
@@ -316,7 +316,10 @@ internal sealed class SnapshotTests
                         while (!Volatile.Read(ref done))
                         {
                             local.Range(new RangeQuery(KeyRange.Prefix("k"u8.ToArray())), out RangeResult? result);
-                            Assert.That(result!.Pairs.Select(p => p.ModRevision).Distinct().Count(), Is.EqualTo(1));
+                            Assert.That(
+                                result!.Pairs.Select(p => p.ModRevision.Number).Distinct().Count(),
+                                Is.EqualTo(1)
+                            );
                             Assert.That(result.Pairs, Has.Count.EqualTo(20));
                             if (number == 0)
                             {
@@ -384,7 +387,7 @@ internal sealed class SnapshotTests
             replaced++;
             Install(target, header, chunks);
         };
-        RangeOperation old = new(new RangeQuery(KeyRange.Prefix("k"u8.ToArray())) { Revision = 3 });
+        RangeOperation old = new(new RangeQuery(KeyRange.Prefix("k"u8.ToArray())) { Revision = new Revision(3) });
         TransactionCommand command = new(
             new Transaction([], [old, new NestedOperation(new Transaction([], [old], []))], [])
         );

@@ -11,7 +11,7 @@ internal sealed class AlarmTableTests
         Gen.Int[1, 3],
         Gen.ULong[0, 6],
         Gen.Bool,
-        (kind, member, automatic) => new Alarm((AlarmKind)kind, member, automatic)
+        (kind, member, automatic) => new Alarm((AlarmKind)kind, new MemberId(member), automatic)
     );
 
     /// <summary>
@@ -30,14 +30,14 @@ internal sealed class AlarmTableTests
                         new SortedDictionary<(AlarmKind, ulong), Alarm>();
                     foreach ((Alarm alarm, bool raises) in steps)
                     {
-                        table = raises ? table.With(alarm) : table.Without(alarm.Kind, alarm.Member);
+                        table = raises ? table.With(alarm) : table.Without(alarm.Kind, alarm.Member.Value);
                         if (raises)
                         {
-                            model.TryAdd((alarm.Kind, alarm.Member), alarm);
+                            model.TryAdd((alarm.Kind, alarm.Member.Value), alarm);
                         }
                         else
                         {
-                            model.Remove((alarm.Kind, alarm.Member));
+                            model.Remove((alarm.Kind, alarm.Member.Value));
                         }
                     }
 
@@ -62,8 +62,8 @@ internal sealed class AlarmTableTests
             12,
             7,
             AlarmTable
-                .Empty.With(new Alarm(AlarmKind.NoSpace, 3, IsAutomatic: true))
-                .With(new Alarm(AlarmKind.Corrupt, 2)),
+                .Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(3), IsAutomatic: true))
+                .With(new Alarm(AlarmKind.Corrupt, new MemberId(2))),
             new AllLeases([new Lease(4, 60, 9), new Lease(-1, 5, long.MaxValue)]),
             AuthState.Initial,
             5
@@ -149,7 +149,9 @@ internal sealed class AlarmTableTests
         byte[] good = new MachineState(
             12,
             7,
-            AlarmTable.Empty.With(new Alarm(AlarmKind.NoSpace, 3)).With(new Alarm(AlarmKind.NoSpace, 4)),
+            AlarmTable
+                .Empty.With(new Alarm(AlarmKind.NoSpace, new MemberId(3)))
+                .With(new Alarm(AlarmKind.NoSpace, new MemberId(4))),
             AllLeases.Empty,
             AuthState.Initial
         ).Encode();
@@ -198,10 +200,10 @@ internal sealed class AlarmTableTests
         AlarmTable table = AlarmTable.Empty;
         for (ulong member = 0; member < AlarmTable.MaxAlarms; member++)
         {
-            table = table.With(new Alarm(AlarmKind.NoSpace, member));
+            table = table.With(new Alarm(AlarmKind.NoSpace, new MemberId(member)));
         }
 
-        Assert.That(table.With(new Alarm(AlarmKind.Corrupt, 1)), Is.SameAs(table));
+        Assert.That(table.With(new Alarm(AlarmKind.Corrupt, new MemberId(1))), Is.SameAs(table));
         Assert.That(AlarmTable.Decode(Bytes(table)).All, Has.Count.EqualTo(AlarmTable.MaxAlarms));
     }
 

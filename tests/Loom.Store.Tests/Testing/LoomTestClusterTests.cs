@@ -147,9 +147,12 @@ internal sealed class LoomTestClusterTests
     {
         await using LoomTestCluster cluster = new();
         string next = Other(cluster.Leader!);
-        await cluster[cluster.Leader!].TransferLeadershipAsync(cluster[next].Status.Raft.MemberId.Value);
+        await cluster[cluster.Leader!].TransferLeadershipAsync(cluster[next].Status.Raft.MemberId);
         Assert.That(cluster.Leader, Is.EqualTo(next));
-        Assert.That(async () => await cluster[next].Cluster.RemoveAsync(1), Throws.InstanceOf<NotSupportedException>());
+        Assert.That(
+            async () => await cluster[next].Cluster.RemoveAsync(new MemberId(1)),
+            Throws.InstanceOf<NotSupportedException>()
+        );
     }
 
     [Test]

@@ -42,7 +42,7 @@ internal sealed class LoomTestStoreTests
         while (ended.Count < 2 && await watch.MoveNextAsync().AsTask().WaitAsync(Texts.Patience))
         {
             ended.AddRange(
-                watch.Current.Events.Select(e => (Encoding.UTF8.GetString(e.Pair.Key.Span), e.Pair.ModRevision))
+                watch.Current.Events.Select(e => (Encoding.UTF8.GetString(e.Pair.Key.Span), e.Pair.ModRevision.Number))
             );
         }
 
@@ -227,7 +227,7 @@ internal sealed class LoomTestStoreTests
         {
             await using LoomBackupStream backup = await test.Store.OpenBackupAsync();
             LoomBackupReport report = await LoomBackup.SaveAsync(backup, Path.Combine(directory.FullName, "backup"));
-            Assert.That(report.Revision, Is.EqualTo(at.Number));
+            Assert.That(report.Revision, Is.EqualTo(at));
         }
         finally
         {

@@ -75,7 +75,7 @@ internal sealed class Transcript : IDisposable
                     words[1] == "raise",
                     new Alarm(
                         Enum.Parse<AlarmKind>(words[2]),
-                        ulong.Parse(words[3], CultureInfo.InvariantCulture),
+                        new MemberId(ulong.Parse(words[3], CultureInfo.InvariantCulture)),
                         words.Length > 4
                     )
                 )
@@ -345,7 +345,7 @@ internal sealed class Transcript : IDisposable
     private static string Show(Alarm alarm) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{alarm.Kind} of {alarm.Member}{(alarm.IsAutomatic ? " (automatic)" : "")}"
+            $"{alarm.Kind} of {alarm.Member.Value}{(alarm.IsAutomatic ? " (automatic)" : "")}"
         );
 
     private static string Previous(IReadOnlyList<KeyValue> pairs, string indent) =>
@@ -454,13 +454,13 @@ internal sealed class Transcript : IDisposable
         RangeQuery query = new(Range(words[1]))
         {
             Limit = Option(words, "limit"),
-            Revision = Option(words, "rev"),
+            Revision = new Revision(Option(words, "rev")),
             KeysOnly = words.Contains("keys"),
             CountOnly = words.Contains("count"),
-            MinModRevision = Option(words, "min-mod"),
-            MaxModRevision = Option(words, "max-mod"),
-            MinCreateRevision = Option(words, "min-create"),
-            MaxCreateRevision = Option(words, "max-create"),
+            MinModRevision = new Revision(Option(words, "min-mod")),
+            MaxModRevision = new Revision(Option(words, "max-mod")),
+            MinCreateRevision = new Revision(Option(words, "min-create")),
+            MaxCreateRevision = new Revision(Option(words, "max-create")),
         };
         string? order = words.FirstOrDefault(word => word.StartsWith("order=", StringComparison.Ordinal))?[6..];
         string? by = words.FirstOrDefault(word => word.StartsWith("by=", StringComparison.Ordinal))?[3..];

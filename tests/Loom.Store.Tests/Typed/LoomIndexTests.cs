@@ -107,7 +107,7 @@ internal sealed class LoomIndexTests
     public async Task A_commit_with_a_wrong_read_of_its_own_is_not_repeated()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        RangeQuery future = new(KeyRange.All) { Revision = 99 };
+        RangeQuery future = new(KeyRange.All) { Revision = new Revision(99) };
         Assert.That(
             async () => await store.CommitAsync(t => t.Update<int>("n", n => n).Range(future)),
             Refused(LoomErrorCode.FutureRevision)

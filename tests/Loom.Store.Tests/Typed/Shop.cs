@@ -142,7 +142,12 @@ internal class OtherProcess : DispatchProxy
 
         return targetMethod.Name == nameof(ILoomStore.Get) && BehindAt != 0
             ? store
-                .Range(new RangeQuery(KeyRange.Single((ReadOnlyMemory<byte>)args![0]!)) { Revision = BehindAt })
+                .Range(
+                    new RangeQuery(KeyRange.Single((ReadOnlyMemory<byte>)args![0]!))
+                    {
+                        Revision = new Revision(BehindAt),
+                    }
+                )
                 .Pairs.SingleOrDefault()
             : targetMethod.Invoke(store, BindingFlags.DoNotWrapExceptions, null, args, null);
     }

@@ -142,7 +142,7 @@ internal sealed class WatchHubTests
         {
             WatchBatch batch = new WatcherReader(machine.Watches).Read(late).Batch!;
             Assert.That(
-                batch.Events.Select(change => change.Pair.ModRevision),
+                batch.Events.Select(change => change.Pair.ModRevision.Number),
                 Is.EqualTo(Enumerable.Range((int)through + 1, batch.Events.Count))
             );
             Assert.That(batch.Events.Sum(change => change.Pair.Value.Length), Is.LessThanOrEqualTo(1 << 20));
@@ -152,7 +152,12 @@ internal sealed class WatchHubTests
     }
 
     private static PublishedEvent Event(int length) =>
-        new(new WatchEvent(WatchEventKind.Put, new KeyValue("k"u8.ToArray(), new byte[length], 2, 2, 1, 0)));
+        new(
+            new WatchEvent(
+                WatchEventKind.Put,
+                new KeyValue("k"u8.ToArray(), new byte[length], new Revision(2), new Revision(2), 1, 0)
+            )
+        );
 
     private void Put(string key, int length) =>
         Apply(new PutCommand(new PutOperation(Encoding.UTF8.GetBytes(key), new byte[length])));

@@ -262,7 +262,8 @@ internal sealed class WatchModelTests
             Assert.That(delivered.Select(Text), Is.EqualTo(expected.Select(Text)), $"from {from}, after {through}");
             for (int i = 0; i < delivered.Count; i++)
             {
-                bool mayBeGone = !watcher.Query.PreviousPairs || expected[i].Pair.ModRevision - 1 < model.Compacted;
+                bool mayBeGone =
+                    !watcher.Query.PreviousPairs || expected[i].Pair.ModRevision.Number - 1 < model.Compacted;
                 Assert.That(
                     Text(delivered[i].Previous),
                     Is.EqualTo(Text(expected[i].Previous)).Or.EqualTo(mayBeGone ? "" : Text(expected[i].Previous))
@@ -276,8 +277,8 @@ internal sealed class WatchModelTests
         private List<WatchEvent> Expected(NaiveStore model, long after, long upTo) =>
             [
                 .. model.Events.Where(change =>
-                    change.Pair.ModRevision > after
-                    && change.Pair.ModRevision <= upTo
+                    change.Pair.ModRevision.Number > after
+                    && change.Pair.ModRevision.Number <= upTo
                     && watcher.Range.Contains(change.Pair.Key.Span)
                     && (change.Kind == WatchEventKind.Put ? watcher.Query.Puts : watcher.Query.Deletes)
                 ),
@@ -290,9 +291,9 @@ internal sealed class WatchModelTests
         /// </summary>
         private static void RemoveSuperseded(List<WatchEvent> events, NaiveStore model) =>
             events.RemoveAll(change =>
-                change.Pair.ModRevision == model.Compacted
+                change.Pair.ModRevision.Number == model.Compacted
                 && !ReferenceEquals(
-                    model.Events.Last(last => last.Pair.ModRevision == model.Compacted && SameKey(change, last)),
+                    model.Events.Last(last => last.Pair.ModRevision.Number == model.Compacted && SameKey(change, last)),
                     change
                 )
             );

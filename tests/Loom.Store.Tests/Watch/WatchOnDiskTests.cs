@@ -75,8 +75,8 @@ internal sealed class WatchOnDiskTests
         }
         catch (WatchCompactedException compacted)
         {
-            Assert.That(compacted.CompactRevision, Is.LessThanOrEqualTo(600));
-            return compacted.CompactRevision;
+            Assert.That(compacted.CompactRevision.Number, Is.LessThanOrEqualTo(600));
+            return compacted.CompactRevision.Number;
         }
     }
 
@@ -106,9 +106,9 @@ internal sealed class WatchOnDiskTests
                     expected++;
                 }
 
-                through = change.Pair.ModRevision;
+                through = change.Pair.ModRevision.Number;
                 Assert.That(through, Is.EqualTo(expected));
-                Assert.That(change.Previous?.ModRevision ?? through - Keys, Is.EqualTo(through - Keys));
+                Assert.That(change.Previous?.ModRevision.Number ?? through - Keys, Is.EqualTo(through - Keys));
             }
 
             through = batch.Revision.Number;

@@ -19,7 +19,7 @@ internal static class AlarmTranslation
     public static Wire.AlarmMember Of(Alarm alarm) =>
         new()
         {
-            MemberID = alarm.Member,
+            MemberID = alarm.Member.Value,
             Alarm = alarm.Kind switch
             {
                 AlarmKind.NoSpace or AlarmKind.LowDisk => Wire.AlarmType.Nospace,

@@ -90,15 +90,15 @@ internal static class ClientTranslation
             Key = Bytes(query.Range.Start),
             RangeEnd = Bytes(query.Range.End),
             Limit = query.Limit,
-            Revision = query.Revision,
+            Revision = query.Revision.Number,
             SortOrder = (Wire.RangeRequest.Types.SortOrder)query.SortOrder,
             SortTarget = (Wire.RangeRequest.Types.SortTarget)query.SortTarget,
             KeysOnly = query.KeysOnly,
             CountOnly = query.CountOnly,
-            MinModRevision = query.MinModRevision,
-            MaxModRevision = query.MaxModRevision,
-            MinCreateRevision = query.MinCreateRevision,
-            MaxCreateRevision = query.MaxCreateRevision,
+            MinModRevision = query.MinModRevision.Number,
+            MaxModRevision = query.MaxModRevision.Number,
+            MinCreateRevision = query.MinCreateRevision.Number,
+            MaxCreateRevision = query.MaxCreateRevision.Number,
         };
 
     private static OperationResult Result(Wire.ResponseOp answer, Revision revision) =>
@@ -117,7 +117,14 @@ internal static class ClientTranslation
         };
 
     private static KeyValue Pair(Wire.KeyValue pair) =>
-        new(pair.Key.Memory, pair.Value.Memory, pair.CreateRevision, pair.ModRevision, pair.Version, pair.Lease);
+        new(
+            pair.Key.Memory,
+            pair.Value.Memory,
+            new Revision(pair.CreateRevision),
+            new Revision(pair.ModRevision),
+            pair.Version,
+            pair.Lease
+        );
 
     private static ByteString Bytes(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 }

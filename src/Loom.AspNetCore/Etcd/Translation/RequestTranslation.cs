@@ -36,15 +36,15 @@ internal static class RequestTranslation
         return new RangeQuery(Keys(request.Key, request.RangeEnd))
         {
             Limit = request.Limit,
-            Revision = request.Revision,
+            Revision = new Revision(request.Revision),
             SortOrder = known ? (SortOrder)request.SortOrder : SortOrder.None,
             SortTarget = known ? (SortTarget)request.SortTarget : SortTarget.Key,
             KeysOnly = request.KeysOnly,
             CountOnly = request.CountOnly,
-            MinModRevision = request.MinModRevision,
-            MaxModRevision = request.MaxModRevision,
-            MinCreateRevision = request.MinCreateRevision,
-            MaxCreateRevision = request.MaxCreateRevision,
+            MinModRevision = new Revision(request.MinModRevision),
+            MaxModRevision = new Revision(request.MaxModRevision),
+            MinCreateRevision = new Revision(request.MinCreateRevision),
+            MaxCreateRevision = new Revision(request.MaxCreateRevision),
             MaxBytes = maxBytes,
         };
     }

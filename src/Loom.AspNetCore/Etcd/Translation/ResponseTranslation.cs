@@ -148,8 +148,8 @@ internal static class ResponseTranslation
         {
             Key = UnsafeByteOperations.UnsafeWrap(pair.Key),
             Value = UnsafeByteOperations.UnsafeWrap(pair.Value),
-            CreateRevision = pair.CreateRevision,
-            ModRevision = pair.ModRevision,
+            CreateRevision = pair.CreateRevision.Number,
+            ModRevision = pair.ModRevision.Number,
             Version = pair.Version,
             Lease = pair.Lease,
         };

@@ -103,7 +103,7 @@ internal static class WatchTranslation
                 Kv = new Wire.KeyValue
                 {
                     Key = UnsafeByteOperations.UnsafeWrap(change.Pair.Key),
-                    ModRevision = change.Pair.ModRevision,
+                    ModRevision = change.Pair.ModRevision.Number,
                 },
             },
             _ => throw new ArgumentOutOfRangeException(nameof(change)),

@@ -151,7 +151,7 @@ internal static class BackupCommands
         [
             Time(file),
             file.Member ?? "-",
-            file.Revision?.ToString(CultureInfo.InvariantCulture) ?? "-",
+            file.Revision?.ToString() ?? "-",
             file.Bytes.ToString(CultureInfo.InvariantCulture),
             file.KeyId ?? "-",
             file.Path,
@@ -163,7 +163,7 @@ internal static class BackupCommands
         json.WriteString("time", Time(file));
         json.WriteNumber("bytes", file.Bytes);
         json.WriteString("key_id", file.KeyId);
-        if (file is { Revision: { } revision, ClusterId: { } cluster })
+        if (file is { Revision.Number: long revision, ClusterId: { } cluster })
         {
             json.WriteString("member", file.Member);
             json.WriteString("cluster_id", cluster.ToString("x", CultureInfo.InvariantCulture));

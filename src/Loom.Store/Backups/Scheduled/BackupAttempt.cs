@@ -97,7 +97,7 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
     {
         BeforeTest?.Invoke(part);
         LoomBackupReport report = BackupRehearsal.Run(part, keys, cancellationToken);
-        return (report.Revision, report.Hash) == (revision, hash)
+        return (report.Revision.Number, report.Hash) == (revision, hash)
             ? report
             : throw new IOException(
                 $"The test restore of {part} gave revision {report.Revision} and hash {report.Hash}. This member wrote revision {revision} and hash {hash}. Check the disk."

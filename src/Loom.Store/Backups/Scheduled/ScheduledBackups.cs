@@ -176,7 +176,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             BackupEvents.BackupTaken,
             "The backup {Path} has passed its test restore: revision {Revision}, {Keys} keys, {Bytes} bytes, {Seconds:0.0} s, hash {Hash}.",
             report.Path,
-            report.Revision,
+            report.Revision.Number,
             report.Keys,
             report.Bytes,
             time.GetElapsedTime(clock).TotalSeconds,

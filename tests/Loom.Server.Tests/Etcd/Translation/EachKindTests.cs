@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Loom.Raft;
 using Loom.Server.Etcd.Translation;
 using Loom.Store;
 using Loom.TestSupport;
@@ -47,14 +48,17 @@ internal sealed class EachKindTests
     [Test]
     public void Events_and_alarms_leave()
     {
-        KeyValue pair = new("a"u8.ToArray(), default, 1, 1, 1, 0);
+        KeyValue pair = new("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, 0);
         WatchEvent[] events = [.. Enum.GetValues<WatchEventKind>().Select(kind => new WatchEvent(kind, pair))];
         Wire.WatchResponse response = new();
         WatchTranslation.Fill(response, events, 0, events.Length);
         Assert.That(response.Events.Select(change => change.Type), Is.Unique);
         foreach (AlarmKind kind in Enum.GetValues<AlarmKind>())
         {
-            Assert.That(AlarmTranslation.Of(new Alarm(kind, 1, false)).Alarm, Is.Not.EqualTo(Wire.AlarmType.None));
+            Assert.That(
+                AlarmTranslation.Of(new Alarm(kind, new MemberId(1), false)).Alarm,
+                Is.Not.EqualTo(Wire.AlarmType.None)
+            );
         }
     }
 }

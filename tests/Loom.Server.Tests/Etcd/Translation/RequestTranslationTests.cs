@@ -36,11 +36,23 @@ internal sealed class RequestTranslationTests
             Assert.That(query.Range.Start.ToArray(), Is.EqualTo("k"u8.ToArray()));
             Assert.That(query.Range.End.ToArray(), Is.EqualTo("z"u8.ToArray()));
             Assert.That(
-                (query.Limit, query.Revision, query.SortOrder, query.SortTarget, query.KeysOnly, query.CountOnly),
+                (
+                    query.Limit,
+                    query.Revision.Number,
+                    query.SortOrder,
+                    query.SortTarget,
+                    query.KeysOnly,
+                    query.CountOnly
+                ),
                 Is.EqualTo((1L, 2L, SortOrder.Descend, SortTarget.Mod, true, true))
             );
             Assert.That(
-                (query.MinModRevision, query.MaxModRevision, query.MinCreateRevision, query.MaxCreateRevision),
+                (
+                    query.MinModRevision.Number,
+                    query.MaxModRevision.Number,
+                    query.MinCreateRevision.Number,
+                    query.MaxCreateRevision.Number
+                ),
                 Is.EqualTo((3L, 4L, 5L, 6L))
             );
         });

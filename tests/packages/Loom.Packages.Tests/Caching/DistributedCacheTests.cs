@@ -233,7 +233,7 @@ internal sealed class DistributedCacheTests
     public async Task A_store_without_space_still_serves_a_sliding_entry()
     {
         await Cache.SetStringAsync("a", "1", options: new() { SlidingExpiration = Hour });
-        await Store.RaiseAlarmAsync(AlarmKind.NoSpace, Store.Status.Raft.MemberId.Value);
+        await Store.RaiseAlarmAsync(AlarmKind.NoSpace, Store.Status.Raft.MemberId);
         clock.Advance(Hour / 2);
 
         Assert.That(await Cache.GetStringAsync("a"), Is.EqualTo("1"));

@@ -149,7 +149,7 @@ internal sealed class TwoSilosTests
                     .Where(store => wanted is not null && store.Status.Raft.Role == NodeRole.Leader)
             )
             {
-                await ((Task)store.TransferLeadershipAsync(wanted!.Value.Value).AsTask()).ConfigureAwait(
+                await ((Task)store.TransferLeadershipAsync(wanted!.Value).AsTask()).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing
                 );
             }
