@@ -41,6 +41,9 @@ public sealed partial class Fleet : IDisposable
         await SendAsync(HttpMethod.Get, $"{server.Url}/readyz");
     }
 
+    /// <summary>The data directory of a server.</summary>
+    public string DirectoryOf(Server server) => Path.Combine(directory.FullName, server.Name);
+
     /// <summary>Starts another program with one file of configuration, whose path is its last argument.</summary>
     public void Run(string program, string[] arguments, string configuration)
     {
@@ -76,7 +79,7 @@ public sealed partial class Fleet : IDisposable
         new(Settings)
         {
             ["Loom:Name"] = server.Name,
-            ["Loom:DataDirectory"] = Path.Combine(directory.FullName, server.Name),
+            ["Loom:DataDirectory"] = DirectoryOf(server),
             ["Loom:InitialCluster"] = string.Join(',', Servers.Select(each => $"{each}@{each}={each.PeerUrl}")),
             ["Kestrel:Endpoints:Http:Url"] = server.Url,
             ["Kestrel:Endpoints:Loom:Url"] = server.LoomUrl,

@@ -48,6 +48,19 @@ public sealed class SampleTests
         }
     }
 
+    [Test]
+    public void The_code_on_the_page_about_a_state_machine_is_that_of_its_sample()
+    {
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "own-state-machine.md"));
+        string[] files = Directory.GetFiles(Path.Combine(Folder, "StateMachine"), "*.cs");
+        string sample = Unindented(string.Concat(files.Select(File.ReadAllText)));
+        string[] blocks = [.. page.Split("```csharp\n")[1..].Select(block => Unindented(block.Split("```")[0]))];
+        Assert.That(blocks, Is.Not.Empty);
+        Assert.That(blocks.Where(block => !sample.Contains(block, StringComparison.Ordinal)), Is.Empty);
+
+        static string Unindented(string code) => string.Join('\n', code.Split('\n').Select(line => line.Trim()));
+    }
+
     /// <summary>The servers and HAProxy have a path in the sample's directory among their arguments.</summary>
     private static string[] ProcessesThatName(string path) =>
         Directory.Exists("/proc")
