@@ -32,6 +32,10 @@ class Contents(Case):
         require("lintian")
         run("lintian", "--fail-on", "error,warning", "--tag-display-limit", "0", package())
 
+    def test_its_version_is_that_of_the_node(self):
+        version = run("dpkg-deb", "--field", package(), "Version").strip().replace("~", "-")
+        self.assertRegex(run(node(), "version"), rf"^loom {re.escape(version)}(\+\w+)?\n")
+
     def test_it_holds_the_node_that_was_tested_and_completions(self):
         run("cmp", node(), self.folder / "usr/bin/loom")
         for shell, file in [

@@ -5,7 +5,7 @@ import zipfile
 from pathlib import Path
 from xml.etree import ElementTree
 
-from support import PACKAGING, REPOSITORY, Case, free_ports, run
+from support import PACKAGING, REPOSITORY, Case, free_ports, node, run
 
 LIBRARIES = ["Loom.AspNetCore", "Loom.Extensions", "Loom.Orleans", "Loom.Raft", "Loom.Store", "Loom.Testing"]
 RESTORED = os.environ.get("NUGET_PACKAGES") or Path.home() / ".nuget/packages"
@@ -45,6 +45,15 @@ class Packages(Case):
             symbols, _ = opened(self.feed, name, "snupkg")
             self.assertIn(f"{name}.pdb", map(os.path.basename, symbols))
 
+    def test_each_package_has_the_version_of_the_node(self):
+        version = re.match(r"loom ([^+\s]+)", run(node(), "version"))[1]
+        for name in [*LIBRARIES, "loom"]:
+            about = opened(self.feed, name)[1]
+            self.assertEqual(about.findtext("{*}version"), version)
+            for needed in about.iterfind(".//{*}dependency"):
+                if needed.get("id") in LIBRARIES:
+                    self.assertEqual(needed.get("version").strip("[]"), version)
+
     def test_the_samples_of_the_readmes_compile_against_the_packages(self):
         project = self.folder / "samples"
         project.mkdir()
@@ -72,7 +81,7 @@ class Packages(Case):
         self.assertIn("tools/net10.0/any/loom.dll", files, "one package for all systems")
         tools = self.folder / "tools"
         own_cache = os.environ | {"NUGET_PACKAGES": str(self.folder / "cache")}
-        run("dotnet", "tool", "install", "loom", "--tool-path", tools, "--source", self.feed, cwd=self.folder, env=own_cache)
+        run("dotnet", "tool", "install", "loom", "--prerelease", "--tool-path", tools, "--source", self.feed, cwd=self.folder, env=own_cache)
         client, peer = (f"http://127.0.0.1:{port}" for port in free_ports(2))
         urls = ["--listen-client-urls", client, "--initial-cluster", f"default={peer}"]
         self.wait_for(self.start(tools / "loom", "serve", *urls, cwd=self.folder), "loom: ready")
@@ -80,14 +89,16 @@ class Packages(Case):
         run(*loom, "put", "greeting", "hello")
         self.assertIn("hello", run(*loom, "get", "greeting"))
 
-    def test_with_a_remote_the_symbols_link_to_the_sources(self):
+    def test_a_tag_gives_the_version_and_a_remote_links_the_symbols_to_the_sources(self):
         """Packs the last commit, in a clone whose remote is never called."""
         clone, remote = self.folder / "clone", "github.com/OWNER/REPOSITORY"
         commit = run("git", "-C", REPOSITORY, "rev-parse", "HEAD").strip()
         run("git", "clone", "-q", REPOSITORY, clone)
         run("git", "-C", clone, "remote", "set-url", "origin", f"https://{remote}.git")
+        run("git", "-C", clone, "tag", "v99.1.2")
         run("dotnet", "pack", "src/Loom.Raft", "-o", "feed", "-p:ContinuousIntegrationBuild=true", cwd=clone, env=QUICK)
         _, about = opened(clone / "feed", "Loom.Raft")
+        self.assertEqual(about.findtext("{*}version"), "99.1.2")
         self.assertEqual(about.find("{*}repository").get("url"), f"https://{remote}.git")
         symbols, _ = opened(clone / "feed", "Loom.Raft", "snupkg")
         link = f'{{"/_/*":"https://raw.githubusercontent.com/OWNER/REPOSITORY/{commit}/*"}}'
