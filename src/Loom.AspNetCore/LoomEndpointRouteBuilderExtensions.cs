@@ -1,5 +1,6 @@
+using Loom.AspNetCore;
+using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Mapping;
-using Loom.Server.Health;
 using Loom.Store;
 
 #pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them

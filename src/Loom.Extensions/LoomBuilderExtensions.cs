@@ -1,6 +1,5 @@
 using Loom.Extensions;
 using Loom.Extensions.Caching;
-using Loom.Shared;
 using Loom.Store;
 using Medallion.Threading;
 using Microsoft.Extensions.Caching.Distributed;
@@ -32,7 +31,7 @@ public static class LoomBuilderExtensions
         Action<LoomCacheOptions>? configure = null
     )
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         IServiceCollection services = builder.Services;
@@ -78,7 +77,7 @@ public static class LoomBuilderExtensions
         Action<LoomLockOptions>? configure = null
     )
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         builder.Services.AddSingleton(provider =>

@@ -1,7 +1,6 @@
 using Loom.Orleans;
 using Loom.Orleans.Membership;
 using Loom.Orleans.Storage;
-using Loom.Shared;
 using Loom.Store;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -75,7 +74,7 @@ public static class LoomOrleansExtensions
         Action<LoomGrainStorageOptions>? configure = null
     )
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
         IServiceCollection services = builder.Services;
@@ -107,7 +106,7 @@ public static class LoomOrleansExtensions
 
     private static void AddTable(IServiceCollection services, Action<LoomClusteringOptions>? configure)
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        LoomBuilder.ThrowIfAsync(configure);
         services
             .AddOptions<LoomClusteringOptions>()
             .Configure(options => configure?.Invoke(options))

@@ -2,11 +2,12 @@ using System.Security.Cryptography;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Host;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
+using Loom.Raft.Tls;
 using Loom.Raft.Transport;
-using Loom.Shared;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 

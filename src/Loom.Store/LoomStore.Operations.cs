@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
-using Loom.Store.Duties;
+using Loom.Store.Maintenance;
 using Loom.Store.Replica;
 
 namespace Loom.Store;

@@ -1,17 +1,18 @@
 using System.Numerics;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Platform;
+using Loom.Raft.Tls;
 using Loom.Store.Apply;
 using Loom.Store.Audit;
 using Loom.Store.Backups;
 using Loom.Store.Diagnostics;
-using Loom.Store.Duties;
 using Loom.Store.Events;
+using Loom.Store.Inspection;
+using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
-using Loom.Store.Pulse;
-using Loom.Store.Records;
 using Loom.Store.Replica;
+using Loom.Store.Storage;
 using Loom.Store.Tracing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -78,7 +79,13 @@ internal static class LoomStoreFactory
                 ClusterToken = () => node.ClusterToken,
             };
             new PageAnswers(replica, metrics.Times).Register(node.Questions);
-            replica.AnswerDoctor();
+            replica.Inspector = new SelfExamination(
+                node,
+                copy,
+                () => replica.Status,
+                () => machine.IsAwaited ? null : machine.Current.Auth.State.IsEnabled,
+                () => replica.BackupProblem()
+            );
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;
         }

@@ -14,12 +14,12 @@ public sealed class ArchitectureTests
     private const string Transport = "Transport";
 
     /// <summary>Stands beside the replica, which never calls it: the simulator does not run it.</summary>
-    private const string Questions = "Questions";
+    private const string Rpc = "Rpc";
 
     /// <summary>What is banned (a type, or type::member), why, and the folders that may.</summary>
     private static readonly (string Banned, string Why, string[] Allowed)[] Rules =
     [
-        ("System.Threading.Tasks.Task::Run", "the pool belongs to the host application (N1)", [Facade, Questions]),
+        ("System.Threading.Tasks.Task::Run", "the pool belongs to the host application (N1)", [Facade, Rpc]),
         ("System.Threading.Tasks.TaskFactory", "the pool belongs to the host application (N1)", []),
         ("System.Threading.ThreadPool", "the pool belongs to the host application (N1)", []),
         ("System.Threading.Tasks.Parallel", "threads belong to the host (T3)", []),
@@ -27,23 +27,23 @@ public sealed class ArchitectureTests
         (
             "System.Runtime.CompilerServices.AsyncTaskMethodBuilder",
             "nothing below the facade awaits (T2)",
-            [Facade, Host, Questions]
+            [Facade, Host, Rpc]
         ),
         (
             "System.Runtime.CompilerServices.AsyncValueTaskMethodBuilder",
             "nothing below the facade awaits (T2)",
             [Facade]
         ),
-        ("System.Threading.Thread", "threads belong to host and transport (T3)", [Host, Transport, Questions]),
+        ("System.Threading.Thread", "threads belong to host and transport (T3)", [Host, Transport, Rpc]),
         (
             "System.Threading.Monitor",
             "below the host there is one thread (T2)",
-            [Facade, Host, Transport, Questions, "Formation", "Snapshots", "Platform", "Shared"]
+            [Facade, Host, Transport, Rpc, "Bootstrap", "Snapshots", "Platform", "Tls"]
         ),
         ("System.Threading.Timer", "time is an input (T1)", []),
         ("System.Threading.PeriodicTimer", "time is an input (T1)", []),
         ("System.Timers.Timer", "time is an input (T1)", []),
-        ("System.Diagnostics.Stopwatch", "time is an input (T1); outside Linux it is the clock", ["Shared"]),
+        ("System.Diagnostics.Stopwatch", "time is an input (T1); outside Linux it is the clock", ["Platform"]),
         ("System.TimeProvider", "time is an input (T1)", []),
         ("System.DateTime::get_Now", "time is an input (T1)", []),
         ("System.DateTime::get_UtcNow", "time is an input (T1)", []),

@@ -3,9 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Hosting.Protos;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
-using Loom.Server.Hosting.Protos;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
-using Loom.Server.Etcd.Protos;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
-using Loom.Server.Etcd.Protos;
 using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Hosting.Protos;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -4,7 +4,7 @@ using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Store.State;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

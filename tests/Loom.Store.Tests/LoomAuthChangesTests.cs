@@ -5,7 +5,7 @@ using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Store.State;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

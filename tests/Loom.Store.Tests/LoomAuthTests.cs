@@ -4,7 +4,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;

@@ -114,7 +114,7 @@ internal sealed class RestartTests
 
         long before = live.Status.Raft.CheckpointIndex;
         Assert.That(before, Is.GreaterThanOrEqualTo(4_000));
-        Records.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
+        Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         await using LoomStore again = await LoomStore.OpenAsync(
             new LoomOptions { DataDirectory = Path.Combine(root, "copy") }
         );
@@ -146,7 +146,7 @@ internal sealed class RestartTests
             await live.PutAsync(Key(i), new byte[100_000]);
         }
 
-        Records.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
+        Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         bool full = true;
         await using LoomStore again = await LoomStore.OpenAsync(
             new LoomOptions
@@ -155,7 +155,7 @@ internal sealed class RestartTests
                 BeforeAllocateRecords = end =>
                     _ =
                         Volatile.Read(ref full) && end > 4 << 20
-                            ? throw new Shared.NoSpaceException("No space left on device")
+                            ? throw new Raft.Platform.NoSpaceException("No space left on device")
                             : end,
             }
         );
@@ -179,7 +179,7 @@ internal sealed class RestartTests
         await using (LoomStore live = await LoomStore.OpenAsync(options))
         {
             await live.PutAsync(Key(0), Key(0));
-            Records.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
+            Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
         }
 
         options = new() { DataDirectory = Path.Combine(root, "copy") };
@@ -207,7 +207,7 @@ internal sealed class RestartTests
         await using (LoomStore first = await LoomStore.OpenAsync(options))
         {
             await first.PutAsync(Key(0), Key(1));
-            Records.CheckpointDirectory.CopyAtRest(Path.Combine(root, "live"), Path.Combine(root, "copy"));
+            Storage.CheckpointDirectory.CopyAtRest(Path.Combine(root, "live"), Path.Combine(root, "copy"));
         }
 
         await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root + "///copy" });

@@ -49,13 +49,12 @@ internal sealed class CodeReader : IDisposable
         return type;
     }
 
-    /// <summary>The folder of a type's source below src/PROJECT: empty for the project's own folder, <c>Shared</c> for src/Shared, but <c>Options</c> for the folder in it that every other one uses; null for generated code.</summary>
+    /// <summary>The folder of a type's source below src/PROJECT: empty for the project's own folder; null for generated code.</summary>
     public string? FolderOf(TypeDefinitionHandle type)
     {
         string[] parts = SourceOf(type)?.Replace('\\', '/').Split('/') ?? [];
         int project = Array.LastIndexOf(parts, "src") + 1;
         return project == 0 || parts.Contains("obj") ? null
-            : parts[project] == "Shared" ? (parts[project + 1] == "Options" ? "Options" : "Shared")
             : project + 2 == parts.Length ? ""
             : parts[project + 1];
     }

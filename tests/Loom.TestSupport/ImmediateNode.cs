@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Raft.Model;
-using Loom.Raft.Questions;
 using Loom.Raft.Replica;
+using Loom.Raft.Rpc;
 using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Topology;
@@ -9,7 +9,7 @@ using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 
 namespace Loom.TestSupport;
 

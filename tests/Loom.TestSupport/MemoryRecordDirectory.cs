@@ -1,6 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Mvcc;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 
 namespace Loom.TestSupport;
 

@@ -5,7 +5,7 @@ using System.Reflection.Metadata;
 namespace Loom.TestSupport;
 
 /// <summary>One type of an assembly that uses another: in a signature, a field, a base type or the body of a method.</summary>
-/// <param name="Folder">The folder of the user's source below its project; empty for the project's own folder, <c>Shared</c> for src/Shared.</param>
+/// <param name="Folder">The folder of the user's source below its project; empty for the project's own folder.</param>
 /// <param name="Type">The type that uses the other.</param>
 /// <param name="UsedFolder">The folder of the used type.</param>
 /// <param name="UsedType">The used type.</param>

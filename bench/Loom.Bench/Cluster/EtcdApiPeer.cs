@@ -3,8 +3,8 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Wire;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Bench.Cluster;
 

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Bench.Hostile;
 

@@ -4,7 +4,7 @@ using Loom.Store;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
-using Loom.Store.Records;
+using Loom.Store.Storage;
 
 namespace Loom.Bench.Micro;
 

@@ -3,8 +3,8 @@ using BenchmarkDotNet.Attributes;
 using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 

@@ -5,7 +5,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
-using Loom.Store.Records;
+using Loom.Store.Storage;
 
 namespace Loom.Bench.Micro;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Loom.Store.Mvcc;
-using Loom.Store.Records;
+using Loom.Store.Storage;
 
 namespace Loom.Bench.Micro;
 

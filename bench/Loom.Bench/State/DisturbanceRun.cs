@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Text;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Bench.State;
 

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
 using Loom.Bench.Wire;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Bench.State;
 

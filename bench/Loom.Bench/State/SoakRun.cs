@@ -5,8 +5,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using HdrHistogram;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Bench.State;
 

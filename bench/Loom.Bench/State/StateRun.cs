@@ -4,8 +4,8 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Bench.State;
 

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace Loom.Server.Counting;
+namespace Loom.AspNetCore.Counting;
 
 /// <summary>
 /// Counts calls as go-grpc-prometheus does, which etcd uses: started and handled by service, method and code, and with

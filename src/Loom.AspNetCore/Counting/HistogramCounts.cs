@@ -1,4 +1,4 @@
-namespace Loom.Server.Counting;
+namespace Loom.AspNetCore.Counting;
 
 /// <summary>A histogram of seconds: recorded from any thread without a lock, read as it is.</summary>
 internal sealed class HistogramCounts(IReadOnlyList<double> bounds)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Loom.Server.Counting;
+namespace Loom.AspNetCore.Counting;
 
 /// <summary>
 /// Metrics in Prometheus' text format, version 0.0.4. A family is begun once, then its samples follow.

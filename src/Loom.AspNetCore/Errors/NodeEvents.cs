@@ -1,4 +1,4 @@
-namespace Loom.Server.Errors;
+namespace Loom.AspNetCore.Errors;
 
 /// <summary>Log events of the node (docs/reference/logging.md). Users filter by id: keep ids.</summary>
 internal static class NodeEvents

@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>How often an answer is in memory while it leaves, where that is not the usual.</summary>
 internal sealed record AnswerCopies(int Number);

@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// A bound in bytes on what the requests that are being read hold at a moment. A call that needs no more than

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Grpc.Core;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// The span of a unary call, which continues the client's trace (W3C <c>traceparent</c>). The node turns ASP.NET Core's

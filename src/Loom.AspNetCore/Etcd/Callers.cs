@@ -2,7 +2,7 @@ using Grpc.Core;
 using Loom.Store;
 using Microsoft.Extensions.Primitives;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Who calls: the token in a call's metadata, or else the user whom the client's certificate names

@@ -1,9 +1,9 @@
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Tls;
 using Loom.Store;
 using Microsoft.AspNetCore.Connections;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// The user whom a client's certificate names: with <c>--client-cert-auth</c> its common name, as in etcd. It is found

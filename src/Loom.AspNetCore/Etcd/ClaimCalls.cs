@@ -1,8 +1,8 @@
 using Google.Protobuf;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// What v3lock and v3election have in common: a place in the line of the library's locks. It is held under the client's

@@ -1,11 +1,11 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
-using Loom.Shared;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Loom.Store.Options;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>etcd's Cluster: the members, and how they change.</summary>
 internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSource headers, NodeAddresses addresses)

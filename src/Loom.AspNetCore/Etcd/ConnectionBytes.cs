@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>The bytes of a budget that each connection holds. The budget's lock guards all but <see cref="Total"/>.</summary>
 internal sealed class ConnectionBytes

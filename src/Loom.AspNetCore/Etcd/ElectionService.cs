@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// etcd's v3election: elections for clients without its recipes. <c>LoomElection</c>, <c>etcdctl elect</c> and this

@@ -2,11 +2,11 @@ using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.Server.Counting;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// What every call has in common, as in etcd's own interceptors: it is counted, one that asks for a leader is refused

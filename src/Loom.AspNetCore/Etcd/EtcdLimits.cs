@@ -1,8 +1,9 @@
 using Google.Protobuf;
-using Loom.Shared;
+using Loom.Raft.Options;
 using Loom.Store;
+using Loom.Store.Options;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>The limits that shape etcd's API, with its defaults.</summary>
 internal sealed record EtcdLimits

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>The version of etcd that the member says it is. Digits and dots only: Patroni and Kubernetes parse it.</summary>
 internal sealed record EtcdVersion(int Minor, int Patch)

@@ -1,9 +1,9 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
 using Loom.Store;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Until its cluster has formed a member applies nothing, and the store says so after three election timeouts. A client

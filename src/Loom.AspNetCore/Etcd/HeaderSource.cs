@@ -1,11 +1,11 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
 using Loom.Store;
 using Microsoft.Extensions.Primitives;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Makes response headers. Cluster and member never change and the term rarely does, so the status behind them is read

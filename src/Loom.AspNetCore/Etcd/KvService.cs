@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// etcd's KV: each method is one translation, one call, one translation.

@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Ends the streams of clients that asked for a leader (<c>hasleader</c>), once this member has heard none for three

@@ -3,9 +3,9 @@ using System.Threading.Channels;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// etcd's Lease: each method is one translation and one call; any member answers, and renewals of all streams of this

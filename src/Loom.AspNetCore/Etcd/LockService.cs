@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos.Locks;
+using Wire = Loom.AspNetCore.Etcd.Protos.Locks;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// etcd's v3lock: locks for clients without its recipes. <c>LoomLock</c>, <c>etcdctl lock</c> and this wait in one

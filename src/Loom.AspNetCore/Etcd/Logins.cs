@@ -1,11 +1,11 @@
 using System.Net;
 using System.Security.Cryptography;
-using Loom.Server.Errors;
-using Loom.Server.Etcd.Tokens;
-using Loom.Shared;
+using Loom.AspNetCore.Errors;
+using Loom.AspNetCore.Etcd.Tokens;
+using Loom.Raft.Tls;
 using Loom.Store;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Gives a token for a password, to etcd's API and to the page. A login needs a quorum. Loom's own tools may fall back

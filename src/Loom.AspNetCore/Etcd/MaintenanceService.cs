@@ -1,12 +1,12 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>etcd's Maintenance: each method is one translation and one call.</summary>
 internal sealed class MaintenanceService(Callers callers, HeaderSource headers, EtcdLimits limits, EtcdVersion version)

@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// The requests of one gRPC call on their way to gRPC's reader. A large one takes room (<see cref="RequestRoom"/>) as

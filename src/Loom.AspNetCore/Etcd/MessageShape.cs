@@ -1,7 +1,7 @@
 using System.Buffers;
 using Google.Protobuf.Reflection;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Which fields of a message hold messages. That is all that is needed to count the fields of a request on the wire,

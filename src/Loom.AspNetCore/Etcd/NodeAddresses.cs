@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Where clients reach this member. Normally the configuration says it; a member that listens on port 0 (tests,

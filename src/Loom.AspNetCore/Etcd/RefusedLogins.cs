@@ -1,6 +1,6 @@
-using Loom.Server.Errors;
+using Loom.AspNetCore.Errors;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Tells the operator of logins with a wrong name or password. The log gets a line at most every ten seconds, with how

@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// What requests may cost in memory, one of them and all that are being read. A caller needs no password to send a

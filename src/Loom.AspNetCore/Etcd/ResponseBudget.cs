@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Memory that responses share while they are read and sent. No connection holds more than its share of it. A response

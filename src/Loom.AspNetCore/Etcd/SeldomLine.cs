@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Says whether a line may be logged again of what a client can repeat at will: at most one in ten seconds, or it would

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Calls under way on this node that wait with one claim. They have one name and one lease of the client's, as when it

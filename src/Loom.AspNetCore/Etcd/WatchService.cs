@@ -1,8 +1,8 @@
 using Grpc.Core;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>etcd's Watch: a call is one stream of watches, until its client goes or the node stops.</summary>
 internal sealed class WatchService(

@@ -1,9 +1,9 @@
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd;
+namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// One stream of watches: a loop that reads requests and one that writes events. They take turns at writing, and what a

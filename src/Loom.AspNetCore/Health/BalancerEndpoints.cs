@@ -1,6 +1,6 @@
-using Loom.Shared;
+using Loom.Store.Options;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>
 /// /lb/read, /lb/write, /lb/leader: 200 or 503, with one line of reason. For HAProxy's httpchk and its like; GET and

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>What a load balancer was told: whether to send traffic here, and one line of reason.</summary>
 internal readonly record struct BalancerAnswer(bool IsWell, string Reason);

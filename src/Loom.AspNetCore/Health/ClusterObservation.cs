@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>What is known of one member.</summary>
 internal enum MemberCondition

@@ -1,6 +1,6 @@
 using Loom.Raft;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>How the cluster is, as far as the viewer knows.</summary>
 internal enum ClusterCondition

@@ -1,7 +1,7 @@
 using Grpc.Core;
-using Loom.Server.Health.Protos;
+using Loom.AspNetCore.Health.Protos;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>gRPC's health service. Like etcd's it knows one service, the empty name: the whole server.</summary>
 internal sealed class GrpcHealthService(HealthProbe probe) : Protos.Health.HealthBase

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
-using Loom.Server.Etcd;
+using Loom.AspNetCore.Etcd;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>etcd's plain HTTP endpoints: /health, /livez, /readyz (and each check under them), /version.</summary>
 internal static class HealthEndpoints

@@ -1,8 +1,8 @@
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
 using Loom.Store;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>
 /// The checks behind /health, /livez, /readyz and gRPC's health service. Each gives null when well, else the reason.

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace Loom.Server.Health;
+namespace Loom.AspNetCore.Health;
 
 /// <summary>Loom's own version, from the assembly.</summary>
 internal static class NodeVersion

@@ -1,12 +1,13 @@
 using Grpc.Reflection;
-using Loom.Server.Counting;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Gateway;
-using Loom.Server.Health;
-using Loom.Server.Metrics;
+using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Health;
+using Loom.AspNetCore.Metrics;
 using Loom.Store;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// The gRPC services of a member, and what they share, for the node and for <c>MapLoom</c>. All are singletons: they hold

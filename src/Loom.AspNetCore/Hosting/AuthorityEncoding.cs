@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// Reads the value of HTTP/2's <c>:authority</c>: "http://10.0.0.1:2379/" is read as "10.0.0.1:2379". Go's clientv3 3.4

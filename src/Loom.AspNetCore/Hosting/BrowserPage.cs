@@ -1,4 +1,4 @@
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>Tells the requests of pages in a browser from those of programs.</summary>
 internal static class BrowserPage

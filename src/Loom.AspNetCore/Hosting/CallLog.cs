@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Options;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// The log without one error that is none. When a call passes its deadline, gRPC completes the answer itself. A method

@@ -1,9 +1,9 @@
 using Grpc.Reflection.V1Alpha;
-using Loom.Server.Etcd;
+using Loom.AspNetCore.Etcd;
 using ServiceDescriptor = Google.Protobuf.Reflection.ServiceDescriptor;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// The gRPC services of the client port. Tools such as grpcurl ask a node for them, and <see cref="CallBodies"/>
@@ -18,14 +18,14 @@ internal static class GrpcServices
         Wire.Lease.Descriptor,
         Wire.Locks.Lock.Descriptor,
         Wire.Election.Descriptor,
-        Protos.Writes.Descriptor,
+        Admin.Protos.Writes.Descriptor,
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
-        Protos.Examination.Descriptor,
+        Admin.Protos.Examination.Descriptor,
         Wire.Auth.Descriptor,
-        Protos.Events.Descriptor,
-        Protos.Audit.Descriptor,
-        Protos.Cluster.Descriptor,
+        Admin.Protos.Events.Descriptor,
+        Admin.Protos.Audit.Descriptor,
+        Admin.Protos.Cluster.Descriptor,
         Health.Protos.Health.Descriptor,
         ServerReflection.Descriptor,
         Grpc.Reflection.V1.ServerReflection.Descriptor,

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>Tells HTTP/2 from HTTP/1.1 on a cleartext connection, by its first bytes.</summary>
 internal static class Http2Preface

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// An HTTP/2 connection that a stopping node ends stays open until its client has closed it, for

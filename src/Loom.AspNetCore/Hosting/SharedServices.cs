@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Loom.Server.Hosting;
+namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// The services of the node for every request. All of them live as long as the node, so no request needs a scope of its

@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using Loom.Server.Hosting;
+using Loom.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;

@@ -1,6 +1,7 @@
-using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.AspNetCore.Errors;
 using Loom.Store;
+using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
 using Microsoft.AspNetCore.Authorization;
 
 namespace Loom.AspNetCore.Mapping;

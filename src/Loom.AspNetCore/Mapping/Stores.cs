@@ -1,4 +1,4 @@
-using Loom.Server.Health;
+using Loom.AspNetCore.Health;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Mapping;

@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd;
 using Loom.Raft;
-using Loom.Server.Counting;
-using Loom.Server.Etcd;
 using Loom.Store;
 
-namespace Loom.Server.Metrics;
+namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
 /// The names that etcd's dashboards and alerts (its mixin) read, from what this store knows of the same.

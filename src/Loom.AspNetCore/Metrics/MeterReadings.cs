@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using Loom.Server.Counting;
+using Loom.AspNetCore.Counting;
 
-namespace Loom.Server.Metrics;
+namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
 /// Listens to the meters <c>Loom.*</c> of one member and keeps what histograms and counters said; gauges are asked when

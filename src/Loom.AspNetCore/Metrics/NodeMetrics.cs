@@ -1,9 +1,9 @@
-using Loom.Server.Counting;
-using Loom.Server.Etcd;
-using Loom.Server.Health;
+using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Health;
 using Loom.Store;
 
-namespace Loom.Server.Metrics;
+namespace Loom.AspNetCore.Metrics;
 
 /// <summary>
 /// /metrics: etcd's names, <c>loom_*</c> and the process, in Prometheus' text. One scrape at a time; others wait for

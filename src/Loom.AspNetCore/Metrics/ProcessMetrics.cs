@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Loom.Server.Counting;
-using Loom.Shared;
+using Loom.AspNetCore.Counting;
+using Loom.Raft.Platform;
 
-namespace Loom.Server.Metrics;
+namespace Loom.AspNetCore.Metrics;
 
 /// <summary>The process, under the names that every Prometheus client library uses.</summary>
 internal static class ProcessMetrics

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Options;
 
 namespace Loom.Raft.Consensus;
 

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using Loom.Raft.Platform;
-using Loom.Shared;
 
 namespace Loom.Raft.DataDirectory;
 

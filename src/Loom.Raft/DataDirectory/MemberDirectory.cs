@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
-using Loom.Shared;
 
 namespace Loom.Raft.DataDirectory;
 

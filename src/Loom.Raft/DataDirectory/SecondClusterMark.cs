@@ -1,6 +1,5 @@
 using System.Text;
 using Loom.Raft.Platform;
-using Loom.Shared;
 
 namespace Loom.Raft.DataDirectory;
 

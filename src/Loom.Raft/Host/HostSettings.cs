@@ -1,6 +1,6 @@
 using Loom.Raft.Platform;
+using Loom.Raft.Tls;
 using Loom.Raft.Transport;
-using Loom.Shared;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;

@@ -2,7 +2,6 @@ using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
-using Loom.Shared;
 
 namespace Loom.Raft.Host;
 

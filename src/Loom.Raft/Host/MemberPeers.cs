@@ -1,6 +1,6 @@
+using Loom.Raft.Bootstrap;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Formation;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;

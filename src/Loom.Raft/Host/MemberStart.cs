@@ -1,7 +1,7 @@
 using System.Runtime.ExceptionServices;
+using Loom.Raft.Bootstrap;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Formation;
 using Loom.Raft.Log;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
+using Loom.Raft.Bootstrap;
 using Loom.Raft.Consensus;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Formation;
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
 using Loom.Raft.Topology;

@@ -1,6 +1,6 @@
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Platform;
 using Loom.Raft.Replica;
-using Loom.Shared;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;

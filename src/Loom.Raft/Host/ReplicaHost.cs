@@ -1,8 +1,8 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Proposals;
-using Loom.Raft.Questions;
 using Loom.Raft.Replica;
+using Loom.Raft.Rpc;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 

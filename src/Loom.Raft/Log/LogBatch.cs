@@ -1,5 +1,5 @@
 using Loom.Raft.Consensus;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Raft.Log;
 

@@ -1,9 +1,8 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
-using Loom.Shared;
-#if LOOM_MUTATIONS
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Platform;
+#if LOOM_MUTATIONS
 #endif
 
 namespace Loom.Raft.Log;

@@ -1,5 +1,4 @@
 using Loom.Raft.Platform;
-using Loom.Shared;
 
 namespace Loom.Raft.Log;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.Raft.Platform;
-using Loom.Shared;
 
 namespace Loom.Raft.Log;
 

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Loom.Raft.Platform;
-using Loom.Shared;
 #if LOOM_MUTATIONS
 #endif
 

@@ -1,5 +1,5 @@
 using Loom.Raft.Model;
-using Loom.Shared;
+using Loom.Raft.Options;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft;

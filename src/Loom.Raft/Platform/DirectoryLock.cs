@@ -1,4 +1,3 @@
-using Loom.Shared;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Raft.Platform;

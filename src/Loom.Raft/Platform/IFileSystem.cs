@@ -1,5 +1,3 @@
-using Loom.Shared;
-
 namespace Loom.Raft.Platform;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Loom.Shared;
 
 namespace Loom.Raft.Platform;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Raft.Model;
-using Loom.Shared;
+using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
 #endif
 

@@ -1,5 +1,5 @@
+using Loom.Raft.Options;
 using Loom.Raft.Replica;
-using Loom.Shared;
 
 namespace Loom.Raft.Proposals;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Raft.Transport;
-using Loom.Shared;
 
 namespace Loom.Raft.Snapshots;
 

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Raft.Transport;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Raft.Transport;
 
@@ -46,7 +46,7 @@ internal enum FrameKind : byte
     SnapshotEnd = 13,
     SnapshotDone = 14,
 
-    // Of the lane for questions (Questions/Question, Reply).
+    // Of the lane for questions (Rpc/Question, Reply).
     Question = 15,
     Reply = 16,
 }

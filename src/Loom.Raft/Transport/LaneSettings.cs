@@ -1,6 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
-using Loom.Shared;
+using Loom.Raft.Tls;
 
 namespace Loom.Raft.Transport;
 

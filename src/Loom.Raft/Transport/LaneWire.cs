@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using Loom.Shared;
+using Loom.Raft.Tls;
 
 namespace Loom.Raft.Transport;
 

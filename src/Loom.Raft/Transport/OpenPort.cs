@@ -1,5 +1,5 @@
 using System.Net;
-using Loom.Shared;
+using Loom.Raft.Tls;
 
 namespace Loom.Raft.Transport;
 

@@ -346,7 +346,7 @@ internal sealed record HelloAnswer(HelloVerdict Verdict, string Reason, PeerHell
 
 /// <summary>
 /// Who may connect: asked on the transport's threads, so implementations lock. Implemented by
-/// Formation/ClusterFormation.
+/// Bootstrap/ClusterFormation.
 /// </summary>
 internal interface IPeerGate
 {

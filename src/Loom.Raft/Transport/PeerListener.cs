@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
-using Loom.Shared;
+using Loom.Raft.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;

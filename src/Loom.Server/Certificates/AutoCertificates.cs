@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Certificates;
 

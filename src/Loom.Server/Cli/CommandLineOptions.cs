@@ -1,8 +1,10 @@
 using System.CommandLine;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Contexts;
+using Loom.Server.Cli.Output;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

@@ -5,10 +5,17 @@ using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Completion;
 using Loom.Server.Cli.Contexts;
 using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Health;
+using Loom.Server.Cli.Investigation;
+using Loom.Server.Cli.Jobs;
+using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Locking;
+using Loom.Server.Cli.Manual;
+using Loom.Server.Cli.Members;
+using Loom.Server.Cli.Recovery;
 using Loom.Server.Cli.Revisions;
 using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

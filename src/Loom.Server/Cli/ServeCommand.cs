@@ -2,8 +2,8 @@ using System.Collections;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
-using Loom.Shared;
 using Loom.Store;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 

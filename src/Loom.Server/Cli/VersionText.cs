@@ -1,5 +1,5 @@
-using Loom.Server.Etcd;
-using Loom.Server.Health;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Health;
 
 namespace Loom.Server.Cli;
 

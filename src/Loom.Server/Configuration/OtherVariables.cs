@@ -1,6 +1,6 @@
 using System.Collections;
 using System.Text.RegularExpressions;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

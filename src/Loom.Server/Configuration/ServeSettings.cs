@@ -1,9 +1,9 @@
 using System.Net;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Raft;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Tokens;
-using Loom.Shared;
 using Loom.Store;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

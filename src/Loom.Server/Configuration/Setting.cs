@@ -1,5 +1,6 @@
 using System.Globalization;
-using Loom.Shared;
+using Loom.Raft.Options;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

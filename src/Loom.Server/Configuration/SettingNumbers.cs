@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Numerics;
-using Loom.Shared;
+using Loom.Raft.Options;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -1,5 +1,5 @@
 using System.Collections;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -1,5 +1,6 @@
-using Loom.Server.Etcd;
-using Loom.Shared;
+using Loom.AspNetCore.Etcd;
+using Loom.Raft.Options;
+using Loom.Store.Options;
 using static Loom.Server.Configuration.SettingKind;
 using static Loom.Server.Configuration.SettingUse;
 

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
-using Loom.Server.Etcd.Tokens;
-using Loom.Shared;
+using Loom.AspNetCore.Etcd.Tokens;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

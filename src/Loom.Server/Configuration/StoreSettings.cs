@@ -1,8 +1,9 @@
 using System.Globalization;
+using Loom.AspNetCore.Etcd;
 using Loom.Raft;
-using Loom.Server.Etcd;
-using Loom.Shared;
+using Loom.Raft.Options;
 using Loom.Store;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

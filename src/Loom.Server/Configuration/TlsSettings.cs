@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using Loom.Raft;
 using Loom.Server.Certificates;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

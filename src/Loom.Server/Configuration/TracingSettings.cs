@@ -1,3 +1,5 @@
+using Loom.Store.Options;
+
 namespace Loom.Server.Configuration;
 
 /// <summary>
@@ -75,7 +77,7 @@ internal sealed record TracingSettings
     /// Null: tracing is off. A wrong flag ends the start. A wrong variable only turns tracing off, with a warning: a
     /// platform sets these variables for all its programs.
     /// </summary>
-    /// <exception cref="Shared.ConfigurationException">A flag is wrong.</exception>
+    /// <exception cref="ConfigurationException">A flag is wrong.</exception>
     public static TracingSettings? Read(SettingSources sources)
     {
         string Named(string flag) => !sources.IsGiven(flag) && sources.IsGiven(Old + flag) ? Old + flag : flag;

@@ -3,8 +3,8 @@ using System.IO.Hashing;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 
 namespace Loom.Server.Demo;
@@ -132,7 +132,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
             cancellationToken: token
         );
         ledger.CountRead();
-        foreach (Etcd.Protos.KeyValue pair in list.Kvs)
+        foreach (AspNetCore.Etcd.Protos.KeyValue pair in list.Kvs)
         {
             await balancer.Clients.Kv.RangeAsync(
                 new RangeRequest { Key = pair.Key, Serializable = true },

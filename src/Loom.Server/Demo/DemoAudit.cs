@@ -1,8 +1,8 @@
 using System.IO.Hashing;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Hosting.Protos;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Demo;
 

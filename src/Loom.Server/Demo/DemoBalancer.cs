@@ -1,7 +1,7 @@
 using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
-using Loom.Server.Hosting.Protos;
 using Loom.Store;
 
 namespace Loom.Server.Demo;

@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
-using Loom.Server.Hosting.Protos;
 
 namespace Loom.Server.Demo;
 

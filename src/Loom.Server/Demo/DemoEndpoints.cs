@@ -1,5 +1,5 @@
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Demo;
 
@@ -7,7 +7,7 @@ namespace Loom.Server.Demo;
 internal sealed record DemoClients(
     KV.KVClient Kv,
     Maintenance.MaintenanceClient Maintenance,
-    Hosting.Protos.Cluster.ClusterClient Status
+    AspNetCore.Admin.Protos.Cluster.ClusterClient Status
 );
 
 /// <summary>One connection per node, shared by all that talk to it.</summary>
@@ -40,7 +40,7 @@ internal sealed class DemoEndpoints : IDisposable
                 new DemoClients(
                     new KV.KVClient(channel),
                     new Maintenance.MaintenanceClient(channel),
-                    new Hosting.Protos.Cluster.ClusterClient(channel)
+                    new AspNetCore.Admin.Protos.Cluster.ClusterClient(channel)
                 )
             );
         }

@@ -1,7 +1,7 @@
 using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Hosting.Protos;
 
 namespace Loom.Server.Demo;
 

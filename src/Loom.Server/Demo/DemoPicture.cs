@@ -1,4 +1,4 @@
-using Loom.Server.Hosting.Protos;
+using Loom.AspNetCore.Admin.Protos;
 
 namespace Loom.Server.Demo;
 

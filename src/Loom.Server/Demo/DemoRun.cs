@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.Server.Hosting.Protos;
+using Loom.AspNetCore.Admin.Protos;
 using Loom.Store;
 
 namespace Loom.Server.Demo;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Server.Hosting;
 

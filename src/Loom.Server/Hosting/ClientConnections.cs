@@ -1,7 +1,7 @@
 using System.Net;
-using Loom.Server.Errors;
-using Loom.Server.Etcd;
-using Loom.Shared;
+using Loom.AspNetCore.Errors;
+using Loom.AspNetCore.Etcd;
+using Loom.Raft.Tls;
 using Microsoft.AspNetCore.Connections;
 
 namespace Loom.Server.Hosting;

@@ -1,5 +1,6 @@
 using System.Net;
-using Loom.AspNetCore.Page;
+using Loom.AspNetCore.Dashboard;
+using Loom.AspNetCore.Hosting;
 using Loom.Server.Configuration;
 
 namespace Loom.Server.Hosting;

@@ -1,7 +1,8 @@
 using Loom.Raft;
+using Loom.Raft.Tls;
 using Loom.Server.Certificates;
 using Loom.Server.Configuration;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
 

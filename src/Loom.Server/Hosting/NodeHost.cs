@@ -1,11 +1,12 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Loom.AspNetCore.Etcd;
 using Loom.Raft;
+using Loom.Raft.Platform;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
-using Loom.Server.Etcd;
-using Loom.Shared;
 using Loom.Store;
+using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
 

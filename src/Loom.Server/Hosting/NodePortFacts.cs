@@ -1,5 +1,8 @@
+using Loom.Raft.Options;
+using Loom.Raft.Tls;
 using Loom.Server.Configuration;
-using Loom.Shared;
+using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Hosting;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using Loom.AspNetCore.Errors;
+using Loom.AspNetCore.Etcd;
 using Loom.Server.Configuration;
-using Loom.Server.Errors;
-using Loom.Server.Etcd;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Resources;

@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Connections;
 
 namespace Loom.Server.Hosting;

@@ -1,7 +1,7 @@
 using System.Net;
 using Loom.Raft;
+using Loom.Raft.Tls;
 using Loom.Server.Configuration;
-using Loom.Shared;
 using Loom.Store;
 
 namespace Loom.Server.Hosting;

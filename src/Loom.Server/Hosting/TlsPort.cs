@@ -1,8 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Loom.Server.Errors;
-using Loom.Server.Etcd;
-using Loom.Shared;
+using Loom.AspNetCore.Errors;
+using Loom.AspNetCore.Etcd;
+using Loom.Raft.Tls;
+using Loom.Store.Diagnostics;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;

@@ -1,5 +1,5 @@
 using System.Runtime.ExceptionServices;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Store.Access;
 

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Microsoft.Win32.SafeHandles;
 

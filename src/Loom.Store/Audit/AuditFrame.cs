@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Store.Audit;
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Backups;
 
 namespace Loom.Store;

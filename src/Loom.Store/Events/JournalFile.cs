@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Events;

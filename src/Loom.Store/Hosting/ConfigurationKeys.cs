@@ -1,4 +1,5 @@
-using Loom.Shared;
+using Loom.Raft.Options;
+using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 
 namespace Loom.Store.Hosting;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net.Security;
 using System.Security.Authentication;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 
 namespace Loom.Store.Hosting;

@@ -1,6 +1,6 @@
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
-using Loom.Shared;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -27,6 +27,25 @@ public sealed class LoomBuilder
     public ILoomStore GetStore(IServiceProvider provider) =>
         Name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(Name);
 
+    /// <summary>For extensions: refuses an async callback that sets options.</summary>
+    /// <remarks>An async lambda compiles as an Action. What it sets after its first await would come too late.</remarks>
+    /// <exception cref="ArgumentException">The callback is async.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void ThrowIfAsync(Delegate? configure)
+    {
+        // A native program may have no metadata of the method.
+        if (
+            RuntimeFeature.IsDynamicCodeSupported
+            && configure?.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false) == true
+        )
+        {
+            throw new ArgumentException(
+                "The callback that sets the options is async, and Loom cannot await it. Nothing was added. Await the values first, then set them in a plain callback.",
+                nameof(configure)
+            );
+        }
+    }
+
     /// <summary>
     /// Adds work that one process of the fleet does at a time: the one that leads the election of this name, in the
     /// same line as <c>etcdctl elect NAME</c>. It begins when the host has started and this process is elected;
@@ -42,7 +61,7 @@ public sealed class LoomBuilder
     >(string name, Action<LeaderServiceOptions>? configure = null)
         where T : class, ILeaderService
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        ThrowIfAsync(configure);
         ArgumentException.ThrowIfNullOrEmpty(name);
         LeaderServiceOptions options = new();
         configure?.Invoke(options);
@@ -73,7 +92,7 @@ public sealed class LoomBuilder
     )
         where T : class, IJobHandler
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        ThrowIfAsync(configure);
         Jobs.JobKeys.CheckName(queue, nameof(queue));
         JobWorkerOptions options = new();
         configure?.Invoke(options);

@@ -1,5 +1,6 @@
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Options;
+using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 using static Loom.Store.Hosting.ConfigurationValues;

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Store.Hosting;
 
 namespace Loom.Store;
 
@@ -48,7 +48,7 @@ public sealed class LoomConfigurationOptions
 
     internal static LoomConfigurationOptions Create(string prefix, Action<LoomConfigurationOptions>? configure)
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(prefix);
         LoomConfigurationOptions options = new(prefix);
         configure?.Invoke(options);

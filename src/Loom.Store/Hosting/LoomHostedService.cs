@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Options;
 using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,3 @@
-using Loom.Shared;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -19,7 +18,7 @@ internal static class StoreRegistration
 
     public static LoomBuilder Add(IServiceCollection services, string? name, Action<LoomOptions>? configure)
     {
-        ConfigureCallback.ThrowIfAsync(configure);
+        LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(services);
         string key = KeyOf(name);
         if (!services.Any(service => service.ServiceType == typeof(StoreStart) && key.Equals(service.ServiceKey)))

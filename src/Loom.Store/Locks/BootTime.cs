@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Store.Locks;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Store.Mvcc;
 

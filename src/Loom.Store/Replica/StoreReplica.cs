@@ -1,10 +1,8 @@
 using Loom.Raft;
-using Loom.Shared;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
-using Loom.Store.Duties;
 using Loom.Store.Events;
-using Loom.Store.Examination;
+using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.State;
@@ -30,7 +28,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
     private readonly TimeProvider time;
-    private SelfExamination? examination;
     private int disposed;
     private volatile bool isClosed;
 
@@ -145,15 +142,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Closing has ended.</summary>
     public bool IsClosed => isClosed;
 
-    /// <summary>From now on this member examines itself when it is asked. For a replica on a disk.</summary>
-    public void AnswerDoctor() =>
-        examination = new SelfExamination(
-            node,
-            Options,
-            () => Status,
-            () => Machine.IsAwaited ? null : Machine.Current.Auth.State.IsEnabled,
-            () => BackupProblem()
-        );
+    /// <summary>What reports on this member to <c>loom doctor</c>. It is disposed of with the replica; null: none.</summary>
+    public IDisposable? Inspector { get; set; }
 
     /// <summary>Throws from the moment at which closing begins.</summary>
     public void ThrowIfClosed()
@@ -173,7 +163,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         }
 
         Observer?.Dispose();
-        examination?.Dispose();
+        Inspector?.Dispose();
         Certificates?.Dispose();
 
         // Side by side: on a disk that hangs each waits for its limit, and the node needs the rest of the five seconds.

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.State;
 
 namespace Loom.Store.Snapshots;

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Model;
 
 namespace Loom.Store.State;
@@ -6,7 +6,7 @@ namespace Loom.Store.State;
 /// <summary>
 /// The tokens that this member knows: each member's own table, filled by what it applies, and no part of the replicated
 /// state. A token ends when it was not used for its time to live. A use on another member counts as well: that member
-/// names the token in the log (<see cref="Duties.TokenDuty"/>). A member that restarts, or takes another's state,
+/// names the token in the log (<see cref="Maintenance.TokenDuty"/>). A member that restarts, or takes another's state,
 /// forgets the tokens that the log does not name again; their owners then show the password again. Any thread.
 /// </summary>
 /// <remarks>

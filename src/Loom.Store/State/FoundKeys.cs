@@ -1,5 +1,5 @@
 using System.Numerics;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;

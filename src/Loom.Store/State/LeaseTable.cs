@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Model;
 
 namespace Loom.Store.State;

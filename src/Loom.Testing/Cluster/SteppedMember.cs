@@ -2,13 +2,14 @@ using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Host;
 using Loom.Raft.Log;
+using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
-using Loom.Raft.Questions;
 using Loom.Raft.Replica;
+using Loom.Raft.Rpc;
 using Loom.Raft.Sessions;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 
 namespace Loom.Testing.Cluster;
 

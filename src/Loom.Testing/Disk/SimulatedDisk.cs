@@ -1,6 +1,5 @@
 using Loom.Raft.Platform;
 #pragma warning disable IDE0005 // The test projects that compile this file need it; the package has SharedTypes.cs.
-using Loom.Shared;
 #pragma warning restore IDE0005
 
 namespace Loom.Testing.Disk;

@@ -1,6 +1,5 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Platform;
-using Loom.Shared;
 using Loom.Testing.Disk;
 using NUnit.Framework;
 

@@ -1,5 +1,4 @@
 using Loom.Raft.Platform;
-using Loom.Shared;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;

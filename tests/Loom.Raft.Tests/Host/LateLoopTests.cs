@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Loom.Raft.Host;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.TestSupport;
 using NUnit.Framework;
 

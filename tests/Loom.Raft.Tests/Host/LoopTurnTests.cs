@@ -1,7 +1,6 @@
 using Loom.Raft.Host;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
-using Loom.Shared;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;

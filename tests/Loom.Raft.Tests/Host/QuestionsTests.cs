@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Raft.Questions;
+using Loom.Raft.Rpc;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;

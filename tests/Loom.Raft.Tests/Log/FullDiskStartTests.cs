@@ -1,5 +1,5 @@
 using Loom.Raft.Log;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Testing.Disk;
 using NUnit.Framework;
 

@@ -1,7 +1,7 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Testing.Disk;
 using NUnit.Framework;
 

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Options;
 using Loom.Store.Tests.Model;
 using NUnit.Framework;
 

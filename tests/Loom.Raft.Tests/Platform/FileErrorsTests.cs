@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Platform;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Platform;

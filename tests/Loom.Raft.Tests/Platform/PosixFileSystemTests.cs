@@ -1,5 +1,4 @@
 using Loom.Raft.Platform;
-using Loom.Shared;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Raft.Tests.Snapshots;
 

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using CsCheck;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Raft.Snapshots;
-using Loom.Shared;
 using Loom.TestSupport;
 using NUnit.Framework;
 

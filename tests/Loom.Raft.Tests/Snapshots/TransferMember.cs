@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Tests.Transport;
 using Loom.Raft.Transport;
-using Loom.Shared;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 

@@ -1,6 +1,6 @@
 using CsCheck;
 using Loom.Raft.Model;
-using Loom.Raft.Tests.Formation;
+using Loom.Raft.Tests.Bootstrap;
 using Loom.Raft.Transport;
 using NUnit.Framework;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using Loom.Raft.Consensus;
+using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
-using Loom.Shared;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;

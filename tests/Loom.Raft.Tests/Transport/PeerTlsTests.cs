@@ -4,10 +4,11 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Raft.Consensus;
+using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
+using Loom.Raft.Tls;
 using Loom.Raft.Transport;
 using Loom.Server.Certificates;
-using Loom.Shared;
 using Loom.TestSupport;
 using NUnit.Framework;
 

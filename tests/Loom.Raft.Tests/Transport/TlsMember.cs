@@ -1,6 +1,7 @@
+using Loom.Raft.Platform;
+using Loom.Raft.Tls;
 using Loom.Raft.Transport;
 using Loom.Server.Certificates;
-using Loom.Shared;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Tests.Transport;

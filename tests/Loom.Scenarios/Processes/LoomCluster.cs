@@ -3,8 +3,8 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Hosting.Protos;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
@@ -129,7 +129,7 @@ internal sealed class LoomCluster : IDisposable
 
     public Auth.AuthClient Users(LoomProcess node) => new(channels[node.Name]);
 
-    public Server.Etcd.Protos.Cluster.ClusterClient Members(LoomProcess node) => new(channels[node.Name]);
+    public AspNetCore.Etcd.Protos.Cluster.ClusterClient Members(LoomProcess node) => new(channels[node.Name]);
 
     public Maintenance.MaintenanceClient Maintenance(LoomProcess node) => new(channels[node.Name]);
 
@@ -233,7 +233,7 @@ internal sealed class LoomCluster : IDisposable
     {
         try
         {
-            return await new Server.Hosting.Protos.Cluster.ClusterClient(channels[node.Name]).StatusAsync(
+            return await new AspNetCore.Admin.Protos.Cluster.ClusterClient(channels[node.Name]).StatusAsync(
                 new ClusterStatusRequest(),
                 await RootAsync(node),
                 DateTime.UtcNow.AddSeconds(10)

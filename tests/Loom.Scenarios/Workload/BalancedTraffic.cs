@@ -4,7 +4,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Workload;

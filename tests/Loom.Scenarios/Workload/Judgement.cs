@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
-using Loom.Server.Etcd.Protos;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.History;
 using NUnit.Framework;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
-using Loom.Server.Etcd.Protos;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Workload;

@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
-using Loom.Server.Etcd.Protos;
 using Loom.Simulation.History;
 
 namespace Loom.Scenarios.Workload;

@@ -4,8 +4,8 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -1,6 +1,7 @@
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
-using Loom.Server.Etcd.Protos;
+using Loom.Server.Cli.Keys;
 
 namespace Loom.Server.Tests.Cli;
 

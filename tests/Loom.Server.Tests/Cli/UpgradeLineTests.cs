@@ -1,6 +1,6 @@
 using System.Globalization;
-using Loom.Server.Cli;
-using Loom.Server.Hosting.Protos;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Health;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -1,6 +1,6 @@
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Following;
-using Loom.Server.Etcd.Protos;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

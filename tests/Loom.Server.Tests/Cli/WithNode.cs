@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 

@@ -2,7 +2,7 @@ using System.Net.Http.Json;
 using System.Text.Json;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
 

@@ -1,5 +1,5 @@
 using Grpc.Net.Client;
-using Loom.Server.Cli;
+using Loom.Server.Cli.Client;
 using Loom.Server.Tests.Hosting;
 using Loom.Server.Tests.Tls;
 using Loom.TestSupport;

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Server.Configuration;
-using Loom.Shared;
 using Loom.Store;
+using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Configuration;
 

@@ -1,6 +1,6 @@
 using System.Collections;
 using Loom.Server.Configuration;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Configuration;
 

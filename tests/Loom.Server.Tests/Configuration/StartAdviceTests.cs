@@ -1,5 +1,5 @@
 using Loom.Server.Configuration;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Configuration;
 

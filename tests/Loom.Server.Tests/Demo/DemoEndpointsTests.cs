@@ -1,6 +1,6 @@
 using System.Net;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Demo;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 
 namespace Loom.Server.Tests.Demo;

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using Loom.Server.Cli;
 using Loom.Server.Cli.Doctor;
+using Loom.Server.Cli.Output;
 using Loom.Server.Tests.Cli;
-using Loom.Shared;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;

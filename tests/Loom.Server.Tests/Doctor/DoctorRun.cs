@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Loom.Server.Tests.Cli;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Tests.Doctor;
 

@@ -1,5 +1,6 @@
 using Loom.Server.Cli.Doctor;
-using Loom.Shared;
+using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Tests.Doctor;
 

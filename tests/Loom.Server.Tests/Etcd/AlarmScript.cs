@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.Server.Etcd.Protos;
-using static Loom.Server.Etcd.Protos.AlarmRequest.Types;
+using Loom.AspNetCore.Etcd.Protos;
+using static Loom.AspNetCore.Etcd.Protos.AlarmRequest.Types;
 
 namespace Loom.Server.Tests.Etcd;
 

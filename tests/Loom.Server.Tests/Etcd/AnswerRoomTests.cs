@@ -3,8 +3,8 @@ using System.Net;
 using System.Net.Http.Headers;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Microsoft.AspNetCore.Http.Features;
 

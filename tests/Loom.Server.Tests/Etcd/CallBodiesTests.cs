@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Microsoft.AspNetCore.Http;
 
 namespace Loom.Server.Tests.Etcd;

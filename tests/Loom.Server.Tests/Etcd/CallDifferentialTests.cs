@@ -1,10 +1,10 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
-using static Loom.Server.Etcd.Protos.RangeRequest.Types;
+using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
 
 namespace Loom.Server.Tests.Etcd;
 

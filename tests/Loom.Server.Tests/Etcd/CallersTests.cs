@@ -1,4 +1,4 @@
-using Loom.Server.Etcd;
+using Loom.AspNetCore.Etcd;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 

@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
-using Compare = Loom.Server.Etcd.Protos.Compare;
-using Locks = Loom.Server.Etcd.Protos.Locks;
-using Permission = Loom.Server.Etcd.Protos.Permission;
+using Compare = Loom.AspNetCore.Etcd.Protos.Compare;
+using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
+using Permission = Loom.AspNetCore.Etcd.Protos.Permission;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
-using Watch = Loom.Server.Etcd.Protos.Watch;
+using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Loom.Server.Etcd.Protos;
-using static Loom.Server.Etcd.Protos.Compare.Types;
-using static Loom.Server.Etcd.Protos.RangeRequest.Types;
+using Loom.AspNetCore.Etcd.Protos;
+using static Loom.AspNetCore.Etcd.Protos.Compare.Types;
+using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,11 +1,11 @@
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
-using Watch = Loom.Server.Etcd.Protos.Watch;
+using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
 
 namespace Loom.Server.Tests.Etcd;
 

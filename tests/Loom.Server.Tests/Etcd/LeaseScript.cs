@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 
 namespace Loom.Server.Tests.Etcd;

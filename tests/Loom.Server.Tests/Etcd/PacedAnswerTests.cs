@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Loom.Server.Etcd;
+using Loom.AspNetCore.Etcd;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.Server.Tests.Etcd;

@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using Loom.Server.Etcd.Protos;
-using static Loom.Server.Etcd.Protos.Compare.Types;
-using static Loom.Server.Etcd.Protos.RangeRequest.Types;
+using Loom.AspNetCore.Etcd.Protos;
+using static Loom.AspNetCore.Etcd.Protos.Compare.Types;
+using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.Server.Etcd.Protos;
-using Locks = Loom.Server.Etcd.Protos.Locks;
+using Loom.AspNetCore.Etcd.Protos;
+using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
 
 namespace Loom.Server.Tests.Etcd;
 

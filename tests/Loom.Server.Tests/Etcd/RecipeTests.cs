@@ -5,12 +5,12 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Etcd.Gateway;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
-using Locks = Loom.Server.Etcd.Protos.Locks;
-using Permission = Loom.Server.Etcd.Protos.Permission;
+using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
+using Permission = Loom.AspNetCore.Etcd.Protos.Permission;
 
 namespace Loom.Server.Tests.Etcd;
 

@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Configuration;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 

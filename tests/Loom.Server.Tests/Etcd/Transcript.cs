@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.Server.Etcd.Protos;
-using Locks = Loom.Server.Etcd.Protos.Locks;
+using Loom.AspNetCore.Etcd.Protos;
+using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
 
 namespace Loom.Server.Tests.Etcd;
 

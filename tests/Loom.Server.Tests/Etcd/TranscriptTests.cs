@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
 
@@ -161,7 +161,7 @@ internal sealed class WatchDifferentialTests
         public Side(GrpcChannel channel)
         {
             Kv = new KV.KVClient(channel);
-            call = new Loom.Server.Etcd.Protos.Watch.WatchClient(channel).Watch();
+            call = new Loom.AspNetCore.Etcd.Protos.Watch.WatchClient(channel).Watch();
             reading = ReadAsync();
         }
 

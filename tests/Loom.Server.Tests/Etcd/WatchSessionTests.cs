@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Store;
 
 namespace Loom.Server.Tests.Etcd;

@@ -1,11 +1,11 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
-using Watch = Loom.Server.Etcd.Protos.Watch;
+using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
 
 namespace Loom.Server.Tests.Etcd;
 
@@ -482,7 +482,7 @@ internal sealed class WatchTests
 
         internal static string Text(Event change)
         {
-            Loom.Server.Etcd.Protos.KeyValue pair = change.Kv;
+            Loom.AspNetCore.Etcd.Protos.KeyValue pair = change.Kv;
             string said = string.Create(
                 CultureInfo.InvariantCulture,
                 $"{pair.Key.ToStringUtf8()}={pair.Value.ToStringUtf8()} {pair.CreateRevision}/{pair.ModRevision}/{pair.Version}"

@@ -1,5 +1,5 @@
+using Loom.AspNetCore.Health;
 using Loom.Raft;
-using Loom.Server.Health;
 
 namespace Loom.Server.Tests.Health;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Grpc.Core;
+using Loom.AspNetCore.Health.Protos;
 using Loom.Raft;
-using Loom.Server.Health.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 
@@ -94,7 +94,7 @@ internal sealed class HealthEndpointsTests
     public async Task Grpc_health_knows_the_whole_server_only()
     {
         await using TestNode node = await TestNode.StartAsync();
-        Loom.Server.Health.Protos.Health.HealthClient client = new(node.Channel);
+        Loom.AspNetCore.Health.Protos.Health.HealthClient client = new(node.Channel);
         Assert.That(
             (await client.CheckAsync(new HealthCheckRequest())).Status,
             Is.EqualTo(HealthCheckResponse.Types.ServingStatus.Serving)

@@ -1,5 +1,5 @@
 using System.Net;
-using Loom.Server.Etcd;
+using Loom.AspNetCore.Etcd;
 using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
 

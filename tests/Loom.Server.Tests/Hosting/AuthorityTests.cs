@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.Server.Hosting;
+using Loom.AspNetCore.Hosting;
 
 namespace Loom.Server.Tests.Hosting;
 

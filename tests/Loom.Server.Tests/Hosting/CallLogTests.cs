@@ -1,4 +1,4 @@
-using Loom.Server.Hosting;
+using Loom.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;

@@ -3,8 +3,8 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Cli;
 using Loom.TestSupport;
@@ -147,7 +147,7 @@ internal sealed class ClusterTests
     {
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call =
-            new Loom.Server.Etcd.Protos.Watch.WatchClient(channel).Watch(new Metadata { { "hasleader", "true" } });
+            new Loom.AspNetCore.Etcd.Protos.Watch.WatchClient(channel).Watch(new Metadata { { "hasleader", "true" } });
         await call.RequestStream.WriteAsync(
             new()
             {

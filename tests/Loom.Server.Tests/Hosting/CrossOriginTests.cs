@@ -72,7 +72,10 @@ internal sealed class CrossOriginTests
             Assert.That(
                 (
                     await node.Kv.RangeAsync(
-                        new Loom.Server.Etcd.Protos.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
+                        new Loom.AspNetCore.Etcd.Protos.RangeRequest
+                        {
+                            Key = Google.Protobuf.ByteString.CopyFromUtf8("a"),
+                        }
                     )
                 ).Count,
                 Is.Zero
@@ -112,7 +115,7 @@ internal sealed class CrossOriginTests
         Assert.That(
             (
                 await node.Kv.RangeAsync(
-                    new Loom.Server.Etcd.Protos.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
+                    new Loom.AspNetCore.Etcd.Protos.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
                 )
             ).Count,
             Is.Zero,

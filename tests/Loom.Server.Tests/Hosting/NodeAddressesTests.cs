@@ -1,5 +1,5 @@
+using Loom.AspNetCore.Etcd;
 using Loom.Raft;
-using Loom.Server.Etcd;
 using Loom.Store;
 using Loom.TestSupport;
 

@@ -1,8 +1,8 @@
 using System.Reflection;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
 using Loom.Server.Configuration;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Store;
 using Loom.TestSupport;

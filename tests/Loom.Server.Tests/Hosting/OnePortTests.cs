@@ -2,9 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Hosting;
-using Loom.Shared;
+using Loom.Store.Options;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Tests.Hosting;

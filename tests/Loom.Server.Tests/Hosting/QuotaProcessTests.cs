@@ -2,8 +2,8 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
-using Loom.Server.Etcd.Protos;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;

@@ -1,5 +1,5 @@
 using Grpc.Net.Client;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Tls;
 using Loom.TestSupport;
 

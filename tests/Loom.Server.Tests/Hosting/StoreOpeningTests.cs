@@ -1,5 +1,5 @@
+using Loom.AspNetCore.Etcd;
 using Loom.Server.Configuration;
-using Loom.Server.Etcd;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
 using Loom.Store;

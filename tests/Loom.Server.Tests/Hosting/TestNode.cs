@@ -1,6 +1,6 @@
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Configuration;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Store;
 using Loom.TestSupport;

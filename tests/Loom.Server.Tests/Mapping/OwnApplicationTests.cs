@@ -2,12 +2,12 @@ using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.Server.Health.Protos;
+using Loom.AspNetCore.Health.Protos;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Tests.Mapping;
 
@@ -129,11 +129,11 @@ internal sealed class OwnApplicationTests
     }
 
     private async Task<HealthCheckResponse> CheckAsync(string url) =>
-        await new Loom.Server.Health.Protos.Health.HealthClient(member.Channel(url)).CheckAsync(
+        await new Loom.AspNetCore.Health.Protos.Health.HealthClient(member.Channel(url)).CheckAsync(
             new HealthCheckRequest()
         );
 
-    private sealed class OwnHealth : Loom.Server.Health.Protos.Health.HealthBase;
+    private sealed class OwnHealth : Loom.AspNetCore.Health.Protos.Health.HealthBase;
 
     private sealed class Refusing : Interceptor
     {

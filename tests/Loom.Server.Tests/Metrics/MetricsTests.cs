@@ -3,11 +3,11 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Counting;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.AspNetCore.Metrics;
 using Loom.Server.Configuration;
-using Loom.Server.Counting;
-using Loom.Server.Etcd.Protos;
 using Loom.Server.Hosting;
-using Loom.Server.Metrics;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 

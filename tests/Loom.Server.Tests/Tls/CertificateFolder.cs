@@ -1,7 +1,7 @@
 using Loom.Raft;
+using Loom.Raft.Tls;
 using Loom.Server.Certificates;
 using Loom.Server.Hosting;
-using Loom.Shared;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Server.Tests.Tls;

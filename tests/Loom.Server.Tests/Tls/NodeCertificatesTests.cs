@@ -3,7 +3,7 @@ using Loom.Server.Certificates;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Tls;
 

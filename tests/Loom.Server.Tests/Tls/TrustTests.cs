@@ -5,12 +5,12 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Certificates;
-using Loom.Server.Cli;
-using Loom.Server.Etcd.Protos;
+using Loom.Server.Cli.Client;
 using Loom.Server.Tests.Cli;
 using Loom.Server.Tests.Hosting;
-using Loom.Shared;
+using Loom.Store.Diagnostics;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,7 +1,7 @@
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Server.Tests.Cli;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Tracing;
 

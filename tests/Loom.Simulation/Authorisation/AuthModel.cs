@@ -9,7 +9,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 
 namespace Loom.Simulation.Authorisation;
 

@@ -1,9 +1,9 @@
-using Loom.Raft.Formation;
+using Loom.Raft.Bootstrap;
 
 namespace Loom.Simulation.Cluster;
 
 /// <summary>
-/// Whose messages a member reads, as Formation/Admission decides it for connections: those of members that it knows,
+/// Whose messages a member reads, as Bootstrap/Admission decides it for connections: those of members that it knows,
 /// of a member of a later configuration, and of a newcomer under a member's name. A removed member goes on trying.
 /// </summary>
 internal static class Door

@@ -1,10 +1,10 @@
 using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
+using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
-using Loom.Shared;
 using Loom.Simulation.Engine;
 using Loom.Testing.Disk;
 

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Raft.Replica;
-using Loom.Shared;
 using Loom.Simulation.Engine;
 using Loom.Testing.Disk;
 

@@ -1,6 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Quorums;
-using Loom.Raft.Tests.Formation;
+using Loom.Raft.Tests.Bootstrap;
 using Loom.Raft.Transport;
 using Loom.Simulation.Engine;
 

@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Testing.Disk;
 
 namespace Loom.Simulation.LogLevel;

@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;

@@ -3,7 +3,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.State;
-using Loom.Store.Tests.Records;
+using Loom.Store.Tests.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;

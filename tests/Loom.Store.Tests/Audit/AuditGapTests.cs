@@ -4,7 +4,7 @@ using Loom.Store.Audit;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
 using Loom.Store.Tests.Events;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;

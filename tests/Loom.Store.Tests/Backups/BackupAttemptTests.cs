@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Backups;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -4,7 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Backups;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

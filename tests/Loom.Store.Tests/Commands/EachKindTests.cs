@@ -8,7 +8,7 @@ using Loom.Store.Rules;
 using Loom.Store.State;
 using Loom.Store.Tracing;
 using Loom.Store.Watch;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

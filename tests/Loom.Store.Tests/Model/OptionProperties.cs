@@ -1,13 +1,13 @@
 using System.Collections;
 using System.Reflection;
-using Loom.Shared;
+using Loom.Raft.Options;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Tests.Model;
 
 /// <summary>
-/// Compares the properties of public options with their tables (src/Shared/Options). The tests of Loom.Raft compile
+/// Compares the properties of public options with their tables (the folders named Options). The tests of Loom.Raft compile
 /// this file, too.
 /// </summary>
 internal static class OptionProperties

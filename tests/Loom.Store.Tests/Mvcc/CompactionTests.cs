@@ -1,5 +1,5 @@
 using Loom.Store.Mvcc;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;

@@ -3,7 +3,7 @@ using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.Replica;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

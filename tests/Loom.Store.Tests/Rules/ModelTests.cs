@@ -5,7 +5,7 @@ using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.State;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Rules;

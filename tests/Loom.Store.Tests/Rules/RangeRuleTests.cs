@@ -4,7 +4,7 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

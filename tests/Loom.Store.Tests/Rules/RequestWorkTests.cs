@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Snapshots;
 using Loom.TestSupport;
 using NUnit.Framework;

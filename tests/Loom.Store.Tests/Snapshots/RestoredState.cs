@@ -2,7 +2,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Mvcc;
 using Loom.Store.Snapshots;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 
 namespace Loom.Store.Tests.Snapshots;
 

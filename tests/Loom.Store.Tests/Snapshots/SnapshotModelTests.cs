@@ -5,7 +5,7 @@ using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.Tests.Rules;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

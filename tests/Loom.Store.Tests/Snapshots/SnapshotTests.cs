@@ -7,7 +7,7 @@ using Loom.Store.Reads;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
 using Loom.Store.Watch;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Snapshots;

@@ -1,8 +1,8 @@
 using System.Text;
 using Loom.Raft;
 using Loom.Store.Apply;
-using Loom.Store.Tests.Records;
 using Loom.Store.Tests.Snapshots;
+using Loom.Store.Tests.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -1,4 +1,4 @@
-using Loom.Store.Tests.Records;
+using Loom.Store.Tests.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.State;

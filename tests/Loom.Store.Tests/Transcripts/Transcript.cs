@@ -8,7 +8,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.Rules;
 using Loom.Store.State;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 
 namespace Loom.Store.Tests.Transcripts;
 

@@ -3,7 +3,7 @@ using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Tests.Rules;
 using Loom.Store.Watch;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Watch;

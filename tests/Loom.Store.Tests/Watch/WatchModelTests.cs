@@ -6,7 +6,7 @@ using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Tests.Rules;
 using Loom.Store.Watch;
-using Loom.Testing.Records;
+using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 

@@ -6,7 +6,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// One call of a gRPC method in this process: its endpoint runs on a request of ours, with pipes for the messages of

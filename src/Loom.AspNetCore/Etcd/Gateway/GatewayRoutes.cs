@@ -1,9 +1,9 @@
 using System.Collections.Frozen;
 using Google.Protobuf.Reflection;
 using ServiceDescriptor = Google.Protobuf.Reflection.ServiceDescriptor;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// etcd's JSON paths, all POST, below /v3/ (or its older name /v3beta/), and the gRPC method behind each. A method that

@@ -1,4 +1,4 @@
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// Where Go's decoder of base64 gives up, which etcd's gateway uses: newlines are skipped anywhere, nothing else is,

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>What is wrong with a body, and the status it is answered with.</summary>
 internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string message) : Exception(message)

@@ -6,7 +6,7 @@ using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// etcd's API as JSON over HTTP: a POST of a request gives its answer, or a stream of answers, one line each. The

@@ -6,7 +6,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// Messages as JSON, as grpc-gateway v1 writes them: names of the proto files, 64-bit integers as strings, bytes as

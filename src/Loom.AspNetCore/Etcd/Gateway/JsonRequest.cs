@@ -7,7 +7,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// JSON as a message, as grpc-gateway v1 reads it: names as in the proto files or in camel case, integers as numbers or

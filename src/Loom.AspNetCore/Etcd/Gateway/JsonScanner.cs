@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Server.Etcd.Gateway;
+namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// Finds the end of a JSON value, byte by byte, so that a body may hold several and arrive in pieces. What is wrong is

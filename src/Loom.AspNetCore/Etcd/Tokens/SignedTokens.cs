@@ -6,7 +6,7 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Loom.Store;
 
-namespace Loom.Server.Etcd.Tokens;
+namespace Loom.AspNetCore.Etcd.Tokens;
 
 /// <summary>
 /// Tokens of the kind <c>jwt</c>, as etcd's: a signed statement of the user's name, the auth revision at which the

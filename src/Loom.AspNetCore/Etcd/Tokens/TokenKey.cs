@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Loom.Server.Etcd.Tokens;
+namespace Loom.AspNetCore.Etcd.Tokens;
 
 /// <summary>
 /// The key that signs tokens, by one method of RFC 7518: those of etcd's <c>sign-method</c> that .NET has. A token is

@@ -1,7 +1,7 @@
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// Alarms in etcd's words. etcd has one alarm for space, we have two (the state is at its quota; a member's disk is

@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Loom.Store;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>The store's error in the words of the method that was called: most have etcd's usual ones.</summary>
 internal static class CallError

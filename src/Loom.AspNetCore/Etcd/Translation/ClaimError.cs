@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Loom.Store;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// Errors of v3lock and v3election. In etcd these services are clients of their own server and hand its errors on as

@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// The client's direction: the library's transaction into etcd's request, and etcd's response back. With it the command

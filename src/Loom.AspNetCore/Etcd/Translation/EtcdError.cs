@@ -3,7 +3,7 @@ using Grpc.Core;
 using Loom.Raft;
 using Loom.Store;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// etcd's errors: code and exact text are its API (clients compare the text), so each is written once, here.

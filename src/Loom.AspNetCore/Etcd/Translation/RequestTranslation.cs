@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// etcd's requests in the store's words. It checks the form of a request in etcd's order, so that a request with

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// The store's answers in etcd's words. Bytes are wrapped, not copied: the store never changes a value it handed out.

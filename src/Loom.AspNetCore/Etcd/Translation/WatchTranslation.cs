@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Etcd.Translation;
+namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>Watches in etcd's words and in the store's.</summary>
 internal static class WatchTranslation

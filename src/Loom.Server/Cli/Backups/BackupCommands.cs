@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 using Loom.Store;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Backups;
 

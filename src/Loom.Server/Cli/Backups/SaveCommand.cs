@@ -1,6 +1,6 @@
 using System.CommandLine;
+using Loom.Raft.Platform;
 using Loom.Server.Errors;
-using Loom.Shared;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Loom.Server.Cli.Doctor;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.BugReport;

@@ -1,6 +1,8 @@
 using System.Globalization;
+using Loom.AspNetCore.Admin;
 using Loom.Raft;
-using Loom.Server.Hosting;
+using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Recovery;
 using Loom.Store;
 
 namespace Loom.Server.Cli.BugReport;

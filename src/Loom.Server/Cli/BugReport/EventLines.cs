@@ -1,5 +1,5 @@
 using System.Globalization;
-using Loom.Server.Hosting.Protos;
+using Loom.AspNetCore.Admin.Protos;
 
 namespace Loom.Server.Cli.BugReport;
 

@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.Json;
+using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Doctor;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
-using Loom.Server.Hosting.Protos;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.BugReport;
 

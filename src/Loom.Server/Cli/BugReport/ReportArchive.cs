@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
+using Loom.Server.Cli.Output;
 
 namespace Loom.Server.Cli.BugReport;
 

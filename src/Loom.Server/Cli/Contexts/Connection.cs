@@ -1,3 +1,4 @@
+using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Contexts;

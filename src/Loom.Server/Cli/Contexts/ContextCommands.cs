@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
+using Loom.Server.Cli.Client;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Contexts;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,6 +1,7 @@
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Loom.Server.Hosting.Protos;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

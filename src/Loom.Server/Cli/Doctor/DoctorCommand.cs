@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.Store.Inspection;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

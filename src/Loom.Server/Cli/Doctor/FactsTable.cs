@@ -1,4 +1,5 @@
-using Loom.Shared;
+using Loom.Server.Cli.Output;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,5 +1,5 @@
 using Loom.Server.Hosting;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

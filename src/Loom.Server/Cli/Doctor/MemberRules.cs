@@ -1,5 +1,5 @@
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,4 +1,4 @@
-using Loom.Shared;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,4 +1,5 @@
-using Loom.Shared;
+using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Loom.Shared;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Server.Cli.Health;
 
 namespace Loom.Server.Cli.Doctor;
 

@@ -1,10 +1,10 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Etcd.Translation;
 using Stream = Grpc.Core.AsyncDuplexStreamingCall<
-    Loom.Server.Etcd.Protos.WatchRequest,
-    Loom.Server.Etcd.Protos.WatchResponse
+    Loom.AspNetCore.Etcd.Protos.WatchRequest,
+    Loom.AspNetCore.Etcd.Protos.WatchResponse
 >;
 
 namespace Loom.Server.Cli.Following;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Output;
 
 namespace Loom.Server.Cli.Following;
 

@@ -1,7 +1,8 @@
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.Raft.Platform;
+using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Loom.Shared;
 
 namespace Loom.Server.Cli.Following;
 

@@ -1,4 +1,4 @@
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Cli.Following;
 

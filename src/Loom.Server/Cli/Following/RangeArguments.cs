@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Google.Protobuf;
+using Loom.Server.Cli.Keys;
 
 namespace Loom.Server.Cli.Following;
 

@@ -1,8 +1,9 @@
 using System.CommandLine;
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Output;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Server.Cli.Following;
 

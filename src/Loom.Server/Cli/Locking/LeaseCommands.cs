@@ -2,9 +2,11 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Keys;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Server.Cli.Locking;
 

@@ -1,8 +1,8 @@
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Raft.Platform;
 using Loom.Server.Cli.Following;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
-using Loom.Shared;
 
 namespace Loom.Server.Cli.Locking;
 

@@ -2,9 +2,10 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Keys;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Server.Cli.Locking;
 

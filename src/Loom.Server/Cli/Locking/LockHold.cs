@@ -1,6 +1,6 @@
+using Loom.Raft.Platform;
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Processes;
-using Loom.Shared;
 
 namespace Loom.Server.Cli.Locking;
 

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Locking;
 

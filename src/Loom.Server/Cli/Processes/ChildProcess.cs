@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
+using Loom.Raft.Platform;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
-using Loom.Shared;
 
 namespace Loom.Server.Cli.Processes;
 

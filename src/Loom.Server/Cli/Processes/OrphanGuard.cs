@@ -2,8 +2,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Loom.Raft.Platform;
 using Loom.Server.Errors;
-using Loom.Shared;
 
 namespace Loom.Server.Cli.Processes;
 

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Server.Cli.Processes;
 

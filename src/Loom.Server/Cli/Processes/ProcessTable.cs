@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Loom.Shared;
+using Loom.Raft.Platform;
 
 namespace Loom.Server.Cli.Processes;
 

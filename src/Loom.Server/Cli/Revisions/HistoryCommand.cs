@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
-using Loom.Server.Etcd.Protos;
 
 namespace Loom.Server.Cli.Revisions;
 

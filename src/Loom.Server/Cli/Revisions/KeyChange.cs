@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Client;
 
 namespace Loom.Server.Cli.Revisions;
 

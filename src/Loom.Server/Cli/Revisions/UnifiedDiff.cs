@@ -1,6 +1,7 @@
 using DiffPlex;
 using DiffPlex.Model;
 using Google.Protobuf;
+using Loom.Server.Cli.Output;
 
 namespace Loom.Server.Cli.Revisions;
 

@@ -1,5 +1,5 @@
 using Loom.Raft;
-using Loom.Shared;
+using Loom.Raft.Platform;
 using Loom.Store.Replica;
 using Loom.Store.Snapshots;
 using Loom.Store.State;

@@ -1,5 +1,5 @@
 using Cronos;
-using Loom.Shared;
+using Loom.Store.Options;
 
 namespace Loom.Store.Backups;
 

@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Text;
 using Grpc.Core;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Gateway;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Gateway;
 
 namespace Loom.Server.Tests.Etcd.Gateway;
 

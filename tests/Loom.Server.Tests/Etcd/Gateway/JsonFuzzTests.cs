@@ -3,8 +3,8 @@ using System.IO.Pipelines;
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
-using Loom.Server.Etcd;
-using Loom.Server.Etcd.Gateway;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Gateway;
 
 namespace Loom.Server.Tests.Etcd.Gateway;
 

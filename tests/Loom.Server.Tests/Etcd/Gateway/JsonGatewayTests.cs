@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
-using Loom.Server.Etcd.Gateway;
-using Loom.Server.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Microsoft.AspNetCore.Http;
 
@@ -70,7 +70,7 @@ internal sealed class JsonGatewayTests
         byte[] value = new byte[1_400_000];
         new Random(1).NextBytes(value);
         await node.Kv.PutAsync(
-            new Loom.Server.Etcd.Protos.PutRequest
+            new Loom.AspNetCore.Etcd.Protos.PutRequest
             {
                 Key = Google.Protobuf.ByteString.CopyFromUtf8("a"),
                 Value = Google.Protobuf.ByteString.CopyFrom(value),

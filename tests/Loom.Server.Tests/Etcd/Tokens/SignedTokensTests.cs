@@ -2,12 +2,12 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Server.Configuration;
-using Loom.Server.Etcd.Protos;
-using Loom.Server.Etcd.Tokens;
 using Loom.Server.Tests.Hosting;
-using Loom.Shared;
 using Loom.Store;
+using Loom.Store.Options;
 
 namespace Loom.Server.Tests.Etcd.Tokens;
 

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
-using Loom.Server.Etcd.Translation;
 using Loom.Store;
 using Loom.TestSupport;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Tests.Etcd.Translation;
 

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 
 namespace Loom.Server.Tests.Etcd.Translation;

@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.Server.Etcd.Translation;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
-using Wire = Loom.Server.Etcd.Protos;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Tests.Etcd.Translation;
 

@@ -1,0 +1,154 @@
+using System.Buffers.Binary;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Health;
+using Loom.Raft;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Admin;
+
+/// <summary>
+/// loom.v1.Cluster: what <c>loom status</c> shows and etcd's API has no field for. Local; needs no quorum.
+/// </summary>
+internal sealed class ClusterStatusService(Callers callers, NodeAddresses addresses, PortAnswers port)
+    : Cluster.ClusterBase
+{
+    public override async Task<ClusterStatusResponse> Status(ClusterStatusRequest request, ServerCallContext context)
+    {
+        LoomStatus status = (await callers.RequireUserAsync(context).ConfigureAwait(false)).Status;
+        ClusterStatusResponse response = Describe(status, addresses);
+        response.Warnings.AddRange([.. status.Warnings, .. port.Warnings]);
+        return response;
+    }
+
+    public override async Task<ChangeMembersResponse> ChangeMembers(
+        ChangeMembersRequest request,
+        ServerCallContext context
+    )
+    {
+        MembershipChange change = MemberChangeText.Read(request);
+        ILoomStore store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ChangeMembersResponse response = new() { ClusterToken = store.Cluster.Token };
+        Raft.Configuration members;
+        if (request.DryRun)
+        {
+            (members, response.Placement) = store.Cluster.Preview(change);
+        }
+        else
+        {
+            members = await store.Cluster.ChangeAsync(change, context.CancellationToken).ConfigureAwait(false);
+
+            // A member that has removed itself never gets the entry that ends the joint configuration.
+            RaftNodeStatus now = store.Status.Raft;
+            response.Placement = FurtherLosses.Sentence(
+                members with
+                {
+                    OutgoingVoters = [],
+                },
+                now.MissingVoters,
+                noQuorum: false,
+                now.CutLinks
+            );
+        }
+
+        RaftNodeStatus raft = store.Status.Raft;
+        response.Members.AddRange(members.Members.Select(member => Describe(member, raft, addresses)));
+        return response;
+    }
+
+    internal static ClusterStatusResponse Describe(LoomStatus status, NodeAddresses addresses)
+    {
+        RaftNodeStatus raft = status.Raft;
+        ClusterStatusResponse response = new()
+        {
+            ClusterId = raft.ClusterId,
+            MemberId = raft.MemberId.Value,
+            Name = status.Configuration.Find(raft.MemberId)?.Name ?? "",
+            Role = NodeRoleText.Of(raft.Role),
+            Term = raft.Term,
+            LeaderId = raft.Leader.Value,
+            LastIndex = raft.LastIndex,
+            CommitIndex = raft.CommitIndex,
+            AppliedIndex = raft.AppliedIndex,
+            Revision = status.Revision.Number,
+            CompactRevision = status.CompactRevision.Number,
+            Epoch = status.Epoch,
+            Keys = status.Keys,
+            SizeBytes = status.SizeBytes,
+            LogBytes = raft.LogBytes,
+            ApplyHash = Bytes(raft.ApplyHash),
+            NoQuorum = raft.NoQuorum,
+            Failure = raft.Failure ?? "",
+            FormationProblem = raft.ClusterId == 0 ? raft.Problem ?? "" : "",
+            Placement = status.Placement,
+            PlacementGoal = status.Configuration.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
+            Version = NodeVersion.Text,
+            SizeInUseBytes = status.SizeInUseBytes,
+            QuotaBytes = status.QuotaBytes,
+            DiskFreeBytes = status.DiskFreeBytes,
+            SpaceRefusal = status.SpaceRefusal ?? "",
+            Autopilot = raft.Autopilot ?? "",
+            FeatureLevel = status.Configuration.FeatureLevel,
+            SnapshotBytes = raft.Snapshot?.Bytes ?? 0,
+            SnapshotEstimatedBytes = raft.Snapshot?.EstimatedBytes ?? 0,
+        };
+        response.Alarms.AddRange(
+            status.Alarms.Select(alarm => new ClusterAlarm
+            {
+                MemberId = alarm.Member.Value,
+                Kind = alarm.Kind.ToString().ToUpperInvariant(),
+                Automatic = alarm.IsAutomatic,
+            })
+        );
+        foreach (Member member in status.Configuration.Members)
+        {
+            response.Members.Add(Describe(member, raft, addresses));
+        }
+
+        return response;
+    }
+
+    private static ClusterMember Describe(Member member, RaftNodeStatus raft, NodeAddresses addresses)
+    {
+        bool self = member.Id == raft.MemberId;
+        PeerStatus? peer = raft.Peers.FirstOrDefault(p => p.Id == member.Id);
+        ClusterMember described = new()
+        {
+            Id = member.Id.Value,
+            Name = member.Name,
+            Datacenter = member.Datacenter,
+            Role = RoleName(member.Role),
+            Connected = self || peer is { Connected: true },
+            MatchIndex = peer?.Match ?? 0,
+            RttMilliseconds =
+                peer is { Connected: true } known && double.IsFinite(known.RttMilliseconds) ? known.RttMilliseconds : 0,
+            Suspicion = peer?.Suspicion ?? 0,
+            Trouble = peer?.Problem ?? "",
+            Missing = raft.MissingVoters.Contains(member.Id),
+            ProtocolVersion = self ? raft.ProtocolVersion : peer?.ProtocolVersion ?? 0,
+        };
+        described.PeerUrls.AddRange(member.PeerUrls);
+        described.ClientUrls.AddRange(addresses.Of(member, raft));
+        return described;
+    }
+
+    private static string RoleName(MemberRole role) =>
+        role switch
+        {
+            MemberRole.Voter => "voter",
+            MemberRole.Standby => "standby",
+            MemberRole.Learner => "learner",
+            MemberRole.Joining => "joining",
+            MemberRole.Suspended => "suspended",
+            _ => "witness",
+        };
+
+    private static ByteString Bytes(UInt128 hash)
+    {
+        byte[] bytes = new byte[16];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, hash);
+        return UnsafeByteOperations.UnsafeWrap(bytes);
+    }
+}

@@ -1,0 +1,230 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Threading.Channels;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Gateway;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>The page at <c>/loom</c>: its files, its one stream, and its calls under <c>/loom/api/</c> (decision 0043).</summary>
+internal sealed class LoomPage
+{
+    public const string Route = "/loom/{**rest}";
+    private const string Api = "api/";
+
+    // Calls beyond this wait for their turn, within their patience. A login and a stream take no turn.
+    private const int CallsAtOnce = 4;
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly Channel<bool> turns = Channel.CreateBounded<bool>(CallsAtOnce);
+    private readonly RequestRoom requests;
+    private readonly AnswerRoom answers;
+    private readonly Callers callers;
+    private readonly ILoomStore anonymous;
+    private readonly PageGuard guard;
+    private readonly PageStream stream;
+    private readonly PageLogin login;
+    private readonly PageLists lists;
+    private readonly PageActions actions;
+
+    private LoomPage(IServiceProvider services, ILoomStore store, IReadOnlyCollection<string> hosts, RequestRoom room)
+    {
+        requests = PageCall.Within(room);
+        answers = services.GetRequiredService<AnswerRoom>();
+        ILogger log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Server.Page");
+        callers = services.GetRequiredService<Callers>();
+        anonymous = store.As(LoomIdentity.Anonymous);
+        guard = new PageGuard(store, hosts);
+        PageFrames frames = new(store, services.GetRequiredService<NodeAddresses>());
+        stream = new PageStream(
+            frames,
+            new PageSampler(store, frames),
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
+        );
+        login = new PageLogin(services.GetRequiredService<Logins>());
+        lists = new PageLists(store);
+        actions = new PageActions(store, log);
+    }
+
+    /// <param name="routes">With the services of the API.</param>
+    /// <param name="store">What is shown.</param>
+    /// <param name="hosts">More names under which the page is served without TLS.</param>
+    /// <param name="room">The memory for requests, which the rest of the API uses too.</param>
+    public static void Map(
+        IEndpointRouteBuilder routes,
+        ILoomStore store,
+        IReadOnlyCollection<string> hosts,
+        RequestRoom room
+    )
+    {
+        // Made at the first request: in an application, the store is not open yet.
+        Lazy<LoomPage> page = new(
+            () => new(routes.ServiceProvider, store, hosts, room),
+            LazyThreadSafetyMode.PublicationOnly
+        );
+        routes.Map(Route, context => page.Value.ServeAsync(context));
+    }
+
+    /// <summary>The page judges the origin of these requests itself.</summary>
+    public static bool Serves(PathString path) => path.StartsWithSegments("/loom", StringComparison.OrdinalIgnoreCase);
+
+    private async Task ServeAsync(HttpContext context)
+    {
+        string rest = context.Request.RouteValues["rest"] as string ?? "";
+        PageGuard.SetHeaders(context.Response.Headers);
+        try
+        {
+            guard.RequireKnownHost(context);
+            if (rest.StartsWith(Api, StringComparison.Ordinal))
+            {
+                PageGuard.RequireOwnPage(context.Request);
+                await CallAsync(context, rest[Api.Length..]).ConfigureAwait(false);
+            }
+            else if (rest.Length == 0 && context.Request.Path.Value!.EndsWith('/'))
+            {
+                // The links of the page are relative, so that it also works behind a prefix.
+                context.Response.Redirect("../loom");
+            }
+            else
+            {
+                await PageAssets.SendAsync(context, rest.Length == 0 ? PageAssets.Index : rest).ConfigureAwait(false);
+            }
+        }
+        catch (Exception fault)
+            when (fault is PageRefusal or LoomException or RpcException or OperationCanceledException)
+        {
+            if (!context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)
+            {
+                await RefuseAsync(context.Response, fault).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task CallAsync(HttpContext context, string name)
+    {
+        if (name == "stream")
+        {
+            await stream.RunAsync(context, () => CallerOf(context)).ConfigureAwait(false);
+            return;
+        }
+
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        limit.CancelAfter(Patience);
+        ILoomStore caller = name == "login" ? anonymous : CallerOf(context);
+        if (name != "login")
+        {
+            await caller.Auth.RequireUserAsync(limit.Token).ConfigureAwait(false);
+        }
+
+        JsonBody sent = new(context.Request.BodyReader, requests.Of(context), Patience);
+        try
+        {
+            JsonElement body = await PageCall.ReadBodyAsync(sent, limit.Token).ConfigureAwait(false);
+            PageCall call = new(caller, body, limit.Token);
+            JsonObject answer = await AnswerAsync(name, call, context.Connection).ConfigureAwait(false);
+            await SendAsync(context.Response, answer, limit.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            sent.Release();
+        }
+    }
+
+    private Task<JsonObject> AnswerAsync(string name, PageCall call, ConnectionInfo connection) =>
+        name switch
+        {
+            // These wait for a quorum or for other members. They must not keep the local reads from their turn.
+            "login" => login.LogInAsync(call, connection),
+            "grants" => PageLogin.GrantsAsync(call),
+            "change" => actions.ChangeAsync(call, connection),
+            "transfer" => actions.TransferAsync(call, connection),
+            "watches" => lists.WatchesAsync(call),
+            "events" => lists.EventsAsync(call),
+            _ => ReadInTurnAsync(name, call),
+        };
+
+    private ValueTask SendAsync(HttpResponse response, JsonObject answer, CancellationToken token)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(answer.ToJsonString());
+        if (!answers.TryHold(response, bytes.Length))
+        {
+            throw PageRefusal.Busy("answers");
+        }
+
+        response.ContentType = "application/json";
+        return response.Body.WriteAsync(bytes, token);
+    }
+
+    private async Task<JsonObject> ReadInTurnAsync(string name, PageCall call)
+    {
+        await turns.Writer.WriteAsync(true, call.Token).ConfigureAwait(false);
+        try
+        {
+            return name switch
+            {
+                "ping" => [],
+                "keys" => PageKeys.List(call),
+                "value" => PageKeys.Value(call),
+                "history" => await PageHistory.ReadAsync(call).ConfigureAwait(false),
+                "leases" => await lists.LeasesAsync(call).ConfigureAwait(false),
+                "locks" => await lists.LocksAsync(call).ConfigureAwait(false),
+                "queues" => await PageJobs.QueuesAsync(call).ConfigureAwait(false),
+                "jobs" => await PageJobs.ListAsync(call).ConfigureAwait(false),
+                _ => throw new PageRefusal(
+                    StatusCodes.Status404NotFound,
+                    "This member has no such call. Reload the page."
+                ),
+            };
+        }
+        finally
+        {
+            turns.Reader.TryRead(out _);
+        }
+    }
+
+    /// <summary>Only a token counts. A browser shows its certificate for any page that asks.</summary>
+    private ILoomStore CallerOf(HttpContext context) =>
+        Callers.TokenOf(context.Request.Headers) is null ? anonymous : callers.For(context);
+
+    /// <summary>As plain text: a person reads it, on the page or in place of it.</summary>
+    private static Task RefuseAsync(HttpResponse response, Exception fault)
+    {
+        (response.StatusCode, string text) = fault switch
+        {
+            PageRefusal refusal => (refusal.Status, refusal.Message),
+            LoomException refused => (StatusOf(refused), refused.Message),
+            RpcException wrong => (StatusCodes.Status400BadRequest, wrong.Status.Detail),
+            _ => (
+                StatusCodes.Status504GatewayTimeout,
+                "The member did not finish this call in time. A change may still take place: look before you repeat it."
+            ),
+        };
+        response.ContentType = "text/plain; charset=utf-8";
+        return response.WriteAsync(text + "\n");
+    }
+
+    private static int StatusOf(LoomException fault) =>
+        fault.Code switch
+        {
+            LoomErrorCode.AuthenticationRequired
+            or LoomErrorCode.InvalidToken
+            or LoomErrorCode.AuthenticationFailed
+            or LoomErrorCode.NoPasswordUser => StatusCodes.Status401Unauthorized,
+            LoomErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            LoomErrorCode.Compacted => StatusCodes.Status410Gone,
+
+            // The page offers to accept the risk after this status, and after no other.
+            _ when fault
+                    is MembershipException
+                    {
+                        Refusal: Raft.MembershipRefusal.LessTolerance or Raft.MembershipRefusal.QuorumInOneDatacenter
+                    } => StatusCodes.Status428PreconditionRequired,
+            LoomErrorCode.MembershipRefused => StatusCodes.Status409Conflict,
+            LoomErrorCode.InvalidRequest or LoomErrorCode.EmptyKey or LoomErrorCode.FutureRevision =>
+                StatusCodes.Status400BadRequest,
+            _ => StatusCodes.Status503ServiceUnavailable,
+        };
+}

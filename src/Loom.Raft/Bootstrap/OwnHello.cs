@@ -1,0 +1,69 @@
+using Loom.Raft.DataDirectory;
+using Loom.Raft.Model;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Bootstrap;
+
+/// <summary>How this member presents itself to its peers (E1, N5). Not thread-safe.</summary>
+/// <param name="cluster">What this member knows of its cluster.</param>
+/// <param name="agreement">Holds the proposal that this member announces, while the cluster forms.</param>
+/// <param name="places">Knows whether this member has moved.</param>
+/// <param name="standing">What the directory held at the start.</param>
+/// <param name="process">Random number of this life of the process: tells a second process with a copy of the
+/// directory from this one.</param>
+internal sealed class OwnHello(
+    ClusterView cluster,
+    InitialAgreement agreement,
+    MemberPlaces places,
+    Standing standing,
+    ulong process
+)
+{
+    private StartCount starts = standing.Starts;
+    private long lastIndex = standing.LastIndex;
+    private MemberId leader;
+
+    /// <summary>This member's cluster has a leader with a quorum, as far as this member knows.</summary>
+    public bool HasLeader => !leader.IsNone;
+
+    /// <summary>The directory counts its starts from the moment when it has formed.</summary>
+    public void Formed(StartCount startsSince) => starts = startsSince;
+
+    /// <summary>The leader that this member follows or is, with a quorum, and the end of its log.</summary>
+    public void Report(MemberId leading, long last) => (leader, lastIndex) = (leading, last);
+
+    public PeerHello To(MemberId peer, LaneKind lane)
+    {
+        MemberIdentity identity = cluster.Self;
+        Configuration current = cluster.Current;
+        Member self = current.Find(identity.Id) ?? standing.Self;
+        return new PeerHello
+        {
+            Lane = lane,
+            TokenHash = cluster.TokenHash,
+            ClusterId = cluster.Id,
+            Proposal = cluster.IsFormed ? 0 : agreement.HeldId,
+            From = identity.Id,
+            To = peer,
+            Incarnation = identity.Incarnation,
+            Process = process,
+            Name = identity.Name,
+            // Who was added without one brings it, also after its own log has shown it the open place.
+            Datacenter = self.Datacenter.Length > 0 ? self.Datacenter : standing.Self.Datacenter,
+            Role = self.Role,
+            PeerUrls = places.OfSelf ?? self.PeerUrls,
+            ClientUrls = standing.ClientUrls,
+            ConfigurationHash = cluster.ListHash,
+            PinnedForYou = cluster.Find(peer)?.Incarnation ?? 0,
+            Initial = (cluster.IsFormed ? cluster.Initial : current).Members,
+            Origin = identity.Origin,
+            Seeking = standing.Seeking,
+            Starts = starts.Starts,
+            Earlier = starts.Earlier,
+            LastIndex = lastIndex,
+            ConfigurationIndex = cluster.IsFormed ? cluster.Known.ClaimOf(identity.Id) : -1,
+            Leader = leader,
+            Current = cluster.IsFormed ? current : null,
+        };
+    }
+}

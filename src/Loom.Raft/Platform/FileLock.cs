@@ -1,0 +1,67 @@
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+
+namespace Loom.Raft.Platform;
+
+/// <summary>The exclusive lock of a file. The system drops it however the process ends.</summary>
+internal static class FileLock
+{
+    private const int ReadOnly = 0;
+    private const int ReadWrite = 2;
+    private const int Create = 0x40;
+    private const int ForAllToRead = 0x1A4; // 0644
+    private const int ExclusiveNonBlocking = 2 | 4;
+    private const int None = 8;
+
+    /// <summary>Takes the lock; null when another process holds it.</summary>
+    /// <param name="path">The lock file.</param>
+    /// <param name="create">Makes a missing file. Without this nothing is written.</param>
+    public static SafeFileHandle? TryTake(string path, bool create)
+    {
+        if (!NativeCalls.IsLinux)
+        {
+            return TryOpenAlone(path, create);
+        }
+
+        SafeFileHandle file = Posix.Open("open lock file", path, create ? ReadWrite | Create : ReadOnly, ForAllToRead);
+        if (NativeCalls.FLock(file, ExclusiveNonBlocking) == 0)
+        {
+            return file;
+        }
+        int errno = Marshal.GetLastPInvokeError();
+        file.Dispose();
+        return FileErrors.Linux.Locked.Contains(errno) ? null : throw Posix.Failure("lock", path, errno);
+    }
+
+    /// <summary>
+    /// Gives a lock back and closes its file. Closing alone would leave the lock with a process that is being started
+    /// at this moment: until it runs its program it has a copy of every descriptor.
+    /// </summary>
+    public static void Release(SafeFileHandle file)
+    {
+        if (NativeCalls.IsLinux && !file.IsClosed)
+        {
+            _ = NativeCalls.FLock(file, None);
+        }
+        file.Dispose();
+    }
+
+    /// <summary>Windows refuses a second handle. On Unix .NET calls flock, unless a setting turns that off.</summary>
+    private static SafeFileHandle? TryOpenAlone(string path, bool create)
+    {
+        try
+        {
+            return create
+                ? File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None)
+                : File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.None);
+        }
+        catch (IOException e) when (FileErrors.OfThisSystem.Locked.Contains(e.HResult))
+        {
+            return null;
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException($"Cannot open lock file {path}: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text.Json;
+using Loom.Raft;
+using Loom.Server.Cli.Members;
+using Loom.Server.Cli.Output;
+using Loom.Server.Errors;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary><c>loom restore FILE</c>: the data directory of a member of a new cluster.</summary>
+internal static class RestoreCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> file = new("file")
+        {
+            Description =
+                "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; - for standard input",
+        };
+        MemberOptions member = new();
+        Option<long> bump = new("--bump-revision")
+        {
+            DefaultValueFactory = _ => LoomBackup.DefaultRevisionBump,
+            Description =
+                "raise the revision by this much, and count all older ones as compacted; 0 keeps revision and history",
+        };
+        Option<bool> compacted = new("--mark-compacted") { Description = "etcd's: implied by a raised revision" };
+        Option<bool> dryRun = new("--dry-run")
+        {
+            Description = "verify FILE and the options, say what would be done, and do nothing",
+        };
+        Command command = new(
+            "restore",
+            "Make the data directory of a member of a new cluster from a backup; restore every member from the same FILE, then serve each with the same options"
+        );
+        command.Arguments.Add(file);
+        member.AddTo(command);
+        BackupKeyOption key = new(command);
+        foreach (Option option in (Option[])[bump, compacted, dryRun])
+        {
+            command.Options.Add(option);
+        }
+
+        common.SetAction(command, async (parsed, session) =>
+        {
+            LoomOptions options = member.Read(parsed);
+            options.BackupKeyFile = key.Path(parsed, session) ?? "";
+            if (parsed.GetValue(compacted) && parsed.GetValue(bump) == 0)
+            {
+                throw new CommandException(
+                    ExitCode.Usage,
+                    "--mark-compacted goes with a raised revision, and --bump-revision is 0",
+                    "leave one of the two out"
+                );
+            }
+
+            string path = parsed.GetValue(file)!;
+            using BackupInput input = await BackupInput.OpenAsync(path, session).ConfigureAwait(false);
+            bool dry = parsed.GetValue(dryRun);
+            LoomRestoreReport report = await LocalFiles
+                .RunAsync(() =>
+                    LoomBackup.Restore(
+                        input.Path,
+                        options,
+                        parsed.GetValue(bump),
+                        dry,
+                        session.Progress.Of("restore"),
+                        session.CancellationToken
+                    )
+                )
+                .ConfigureAwait(false);
+            session.Progress.Clear();
+            Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
+            if (report.HasOldToken && report.Members.Members.Any(one => one.PeerUrls.Count > 0))
+            {
+                session.Note(
+                    "warning: the new cluster has the token of the old one. While old members run, an emptied member may join them, or refuse to join. Keep them stopped, or restore with a new --initial-cluster-token"
+                );
+            }
+
+            session.Note(dry ? "note: dry run, nothing was written" : Next(report));
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static string Next(LoomRestoreReport report) =>
+        report.Members.Members.Count == 1
+            ? "note: start it with: loom serve and the same options"
+            : "note: restore the other members from the same file with the same options, then start all with: loom serve and the same options";
+
+    public static void Write(DataWriter data, LoomRestoreReport report, bool dry)
+    {
+        if (data.IsJson)
+        {
+            data.Json(json => Write(json, report, dry));
+            return;
+        }
+
+        data.Fact(
+            "backup",
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{report.Backup.Path}, revision {report.Backup.Revision}, hash {report.Backup.Hash}"
+            )
+        );
+        data.Fact("directory", report.DataDirectory);
+        data.Fact(
+            "member",
+            $"{report.Name} of {string.Join(", ", report.Members.Members.Select(m => m.Name).Order(StringComparer.Ordinal))}"
+        );
+        data.Fact(
+            "revision",
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
+            )
+        );
+        data.Fact(
+            "keys",
+            string.Create(CultureInfo.InvariantCulture, $"{report.Backup.Keys}, {report.Records} records")
+        );
+    }
+
+    public static void Write(Utf8JsonWriter json, LoomRestoreReport report, bool dry)
+    {
+        json.WriteBoolean("dry_run", dry);
+        json.WriteString("file", report.Backup.Path);
+        json.WriteString("hash", report.Backup.Hash);
+        json.WriteString("data_dir", report.DataDirectory);
+        json.WriteString("name", report.Name);
+        json.WriteNumber("backup_revision", report.Backup.Revision.Number);
+        json.WriteNumber("revision", report.Revision.Number);
+        json.WriteNumber("compact_revision", report.CompactRevision.Number);
+        json.WriteNumber("epoch", report.Epoch);
+        json.WriteNumber("keys", report.Backup.Keys);
+        json.WriteNumber("records", report.Records);
+        json.WriteStartArray("members");
+        foreach (Member member in report.Members.Members)
+        {
+            json.WriteStringValue(member.Name);
+        }
+
+        json.WriteEndArray();
+    }
+}

@@ -1,0 +1,317 @@
+using System.CommandLine;
+using System.Globalization;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Health;
+using Loom.Server.Cli.Client;
+using Loom.Server.Cli.Members;
+using Loom.Server.Cli.Output;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Health;
+
+/// <summary><c>loom status</c>: the map of the cluster by datacenter, and what is wrong with it.</summary>
+internal static class StatusCommand
+{
+    private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
+
+    public static Command Create(CommandLineOptions common)
+    {
+        Command command = new(
+            "status",
+            "Show the members by datacenter, and what may be lost; exit code 8 when a member is not well, 5 without a quorum, 9 when one failed"
+        );
+        common.SetAction(command, async (_, session) =>
+        {
+            StatusSurvey survey = await StatusSurvey.TakeAsync(session).ConfigureAwait(false);
+            ClusterSummary summary = survey.Summarize();
+            Write(session, survey, summary);
+            return survey.Responses.Any(own => own.Failure.Length > 0) ? ExitCode.Unhealthy
+                : summary.Condition == ClusterCondition.NoQuorum ? ExitCode.NoQuorum
+                : summary.Condition == ClusterCondition.Degraded ? ExitCode.Warning
+                : ExitCode.Ok;
+        });
+        return command;
+    }
+
+    internal static async Task<ClusterStatusResponse> FirstAsync(CommandSession session)
+    {
+        try
+        {
+            return await session
+                .Client.ReadAsync(
+                    (invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new ClusterStatusRequest(), call)
+                )
+                .ConfigureAwait(false);
+        }
+        catch (CommandException exception)
+            when (exception.ExitCode == ExitCode.Failure
+                && exception.Message.Contains("nimplemented", StringComparison.Ordinal)
+            )
+        {
+            throw new CommandException(
+                ExitCode.Failure,
+                "this server speaks etcd's API but is no Loom node",
+                "use: etcdctl endpoint status"
+            );
+        }
+    }
+
+    /// <summary>The member's own answer; null: there is none.</summary>
+    internal static async Task<ClusterStatusResponse?> OwnAsync(
+        ClusterMember member,
+        ClusterStatusResponse first,
+        CommandSession session
+    ) =>
+        member.Id == first.MemberId
+            ? first
+            : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session).ConfigureAwait(false);
+
+    /// <summary>Tries the addresses of one member in turn. Null: that member answers at none.</summary>
+    internal static async Task<ClusterStatusResponse?> AskAsync(
+        ulong member,
+        ulong cluster,
+        IEnumerable<string> urls,
+        CommandSession session
+    )
+    {
+        foreach (string url in urls.Where(session.Client.MayFollow))
+        {
+            try
+            {
+                using NodeClient client = session.Client.Only(url, MemberTimeout);
+                ClusterStatusResponse own = await client
+                    .ReadAsync((invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new(), call))
+                    .ConfigureAwait(false);
+
+                // Behind a wrong or shared address another member may answer: its figures are not this one's.
+                if (own.MemberId == member && own.ClusterId == cluster)
+                {
+                    return own;
+                }
+            }
+            catch (CommandException)
+            {
+                // The next address, or none.
+            }
+        }
+
+        return null;
+    }
+
+    private static void Write(CommandSession session, StatusSurvey survey, ClusterSummary summary)
+    {
+        (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
+        ulong leader = newest.LeaderId;
+        long committed = rows.Max(r => r.Own?.CommitIndex ?? 0);
+        if (session.Data.IsJson)
+        {
+            WriteJson(session, survey, summary, committed);
+            return;
+        }
+
+        // Scripts read the rows of the plain form from its first line.
+        string[] headline = summary.Condition == ClusterCondition.Ok ? [] : [summary.Headline];
+        if (session.Data.Mode == OutputMode.Table)
+        {
+            Array.ForEach(headline, session.Data.Line);
+            string name = rows.FirstOrDefault(r => r.Member.Id == leader)?.Member.Name ?? "unknown";
+            session.Data.Line(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
+                )
+            );
+        }
+
+        session.Data.Table(
+            ["DATACENTER", "MEMBER", "ROLE", "TERM", "APPLIED", "LAG", "RTT", "ENDPOINT"],
+            [
+                .. rows.Select(r =>
+                    (IReadOnlyList<string>)
+                        [
+                            r.Member.Datacenter,
+                            r.Member.Name,
+                            Role(r, survey, session),
+                            Number(r.Own?.Term),
+                            Number(r.Own?.AppliedIndex),
+                            Number(r.Own is null ? null : Lag(r, committed)),
+                            Rtt(r, survey.Leader),
+                            string.Join(' ', r.Member.ClientUrls),
+                        ]
+                ),
+            ]
+        );
+        if (session.Data.Mode != OutputMode.Table)
+        {
+            Array.ForEach(headline, session.Data.Line);
+        }
+
+        foreach (string line in survey.Responses.SelectMany(own => own.Warnings.Select(text => $"{own.Name}: {text}")))
+        {
+            session.Data.Line(line);
+        }
+
+        foreach (StatusRow row in rows.Where(r => r.Own is { Failure.Length: > 0 }))
+        {
+            session.Data.Line($"{row.Member.Name} failed: {row.Own!.Failure}");
+        }
+
+        foreach (string line in Unconnected(rows))
+        {
+            session.Data.Line(line);
+        }
+
+        foreach (
+            string line in SpaceLines.Of(newest, survey.Responses, withSizes: session.Data.Mode == OutputMode.Table)
+        )
+        {
+            session.Data.Line(line);
+        }
+
+        if (UpgradeLine.Of(newest, survey.Responses) is { } upgrade)
+        {
+            session.Data.Line(upgrade);
+        }
+
+        session.Data.Line(
+            survey.HasQuorum ? survey.Placement
+            : newest.FormationProblem.Length > 0 ? $"{newest.Name}: {newest.FormationProblem}."
+            : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
+            : "No member that answered has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
+        );
+    }
+
+    /// <summary>A member that is away is away for all others: one line then, not one for each of them.</summary>
+    private static IEnumerable<string> Unconnected(StatusRow[] rows) =>
+        rows.SelectMany(row =>
+                row.Own?.Members.Where(m => m.Trouble.Length > 0).Select(m => (By: row.Member.Name, To: m)) ?? []
+            )
+            .GroupBy(pair => (pair.To.Id, pair.To.Trouble))
+            .Select(same =>
+            {
+                string[] others = [.. same.Skip(1).Select(pair => pair.By)];
+                string also =
+                    others.Length == 0
+                        ? ""
+                        : $" (nor {(others.Length == 1 ? "has" : "have")} {string.Join(", ", others)})";
+                return $"{same.First().By} has no connection with {MemberTable.NameOf(same.First().To)}: {same.Key.Trouble}{also}";
+            });
+
+    private static void WriteJson(
+        CommandSession session,
+        StatusSurvey survey,
+        ClusterSummary summary,
+        long committed
+    ) =>
+        session.Data.Json(json =>
+        {
+            (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
+            json.WriteString("cluster_id", newest.ClusterId.ToString("x", CultureInfo.InvariantCulture));
+            json.WriteString("leader", rows.FirstOrDefault(r => r.Member.Id == newest.LeaderId)?.Member.Name);
+            json.WriteString("seen_by", newest.Name);
+            json.WriteBoolean("quorum", survey.HasQuorum);
+            json.WriteBoolean("healthy", summary.Condition == ClusterCondition.Ok);
+            json.WriteString("headline", summary.Headline);
+            json.WriteString("placement", newest.Placement);
+            json.WriteString("placement_goal", newest.PlacementGoal);
+            json.WriteNumber("further_voters_that_may_be_lost", summary.CanLoseVoters);
+            json.WriteBoolean("can_lose_datacenter", summary.CanLoseDatacenter);
+            json.WriteNumber("size_in_use_bytes", newest.SizeInUseBytes);
+            json.WriteNumber("quota_bytes", newest.QuotaBytes);
+            json.WriteNumber("feature_level", survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max());
+            json.WriteStartArray("alarms");
+            foreach (ClusterAlarm alarm in newest.Alarms)
+            {
+                json.WriteStartObject();
+                json.WriteString("kind", alarm.Kind);
+                json.WriteString("member_id", alarm.MemberId.ToString("x", CultureInfo.InvariantCulture));
+                json.WriteString("member", rows.FirstOrDefault(r => r.Member.Id == alarm.MemberId)?.Member.Name);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteStartArray("members");
+            foreach (StatusRow row in rows)
+            {
+                json.WriteStartObject();
+                json.WriteString("id", row.Member.Id.ToString("x", CultureInfo.InvariantCulture));
+                json.WriteString("name", row.Member.Name);
+                json.WriteString("datacenter", row.Member.Datacenter);
+                json.WriteString("role", row.Member.Role);
+                json.WriteBoolean("reachable", row.Own is not null);
+                json.WriteBoolean("heard_by_peers", survey.IsHeard(row));
+                json.WriteString("state", Role(row, survey, session));
+                if (row.Own is { } own)
+                {
+                    json.WriteNumber("term", own.Term);
+                    json.WriteNumber("last_index", own.LastIndex);
+                    json.WriteNumber("commit_index", own.CommitIndex);
+                    json.WriteNumber("applied_index", own.AppliedIndex);
+                    json.WriteNumber("lag", Lag(row, committed));
+                    json.WriteNumber("revision", own.Revision);
+                    json.WriteNumber("epoch", own.Epoch);
+                    json.WriteString("apply_hash", Convert.ToHexStringLower(own.ApplyHash.Span));
+                    json.WriteString("failure", own.Failure);
+                    json.WriteNumber("disk_free_bytes", own.DiskFreeBytes);
+                    json.WriteString("space_refusal", own.SpaceRefusal);
+                    json.WriteString("version", own.Version);
+                    DataWriter.Texts(json, "warnings", own.Warnings);
+                }
+
+                if (survey.Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen)
+                {
+                    json.WriteNumber("rtt_milliseconds", Math.Round(seen.RttMilliseconds, 3));
+                }
+
+                if (UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version)
+                {
+                    json.WriteNumber("protocol_version", version);
+                }
+
+                if (row.Own is not null)
+                {
+                    json.WriteStartObject("no_connection_with");
+                    foreach (ClusterMember unreached in row.Own.Members.Where(m => m.Trouble.Length > 0))
+                    {
+                        json.WriteString(unreached.Name, unreached.Trouble);
+                    }
+
+                    json.WriteEndObject();
+                }
+
+                json.WriteStartArray("client_urls");
+                foreach (string url in row.Member.ClientUrls)
+                {
+                    json.WriteStringValue(url);
+                }
+
+                json.WriteEndArray();
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        });
+
+    /// <summary>What it does now, and what it is for where that differs.</summary>
+    private static string Role(StatusRow row, StatusSurvey survey, CommandSession session) =>
+        row.Own switch
+        {
+            null when survey.IsHeard(row) && row.Member.ClientUrls.Count == 0 => $"{row.Member.Role}, no client port",
+            null when survey.IsHeard(row) && !row.Member.ClientUrls.Any(session.Client.MayFollow) =>
+                $"{row.Member.Role}, not asked without TLS",
+            null => $"{row.Member.Role}, no answer",
+            { Failure.Length: > 0 } => "failed",
+            _ when row.Member.Id == survey.Newest.LeaderId => "leader",
+            { NoQuorum: true } => $"{row.Member.Role}, no quorum",
+            _ => row.Member.Role,
+        };
+
+    private static long Lag(StatusRow row, long committed) => Math.Max(0, committed - row.Own!.AppliedIndex);
+
+    private static string Number(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
+
+    private static string Rtt(StatusRow row, ClusterStatusResponse? leaderView) =>
+        leaderView?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen
+            ? string.Create(CultureInfo.InvariantCulture, $"{seen.RttMilliseconds:0.0} ms")
+            : "-";
+}

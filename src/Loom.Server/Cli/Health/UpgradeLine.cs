@@ -1,0 +1,37 @@
+using Loom.AspNetCore.Admin.Protos;
+
+namespace Loom.Server.Cli.Health;
+
+/// <summary>What <c>loom status</c> says while the members run different versions of Loom.</summary>
+internal static class UpgradeLine
+{
+    /// <summary>An upgrade that is not finished: who is left, and what the cluster speaks until then. Null: there is none.</summary>
+    /// <param name="newest">The view of the newest leader, or of a member that follows it.</param>
+    /// <param name="answers">What each member says that answers.</param>
+    public static string? Of(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> answers)
+    {
+        int[] versions = [.. newest.Members.Select(member => VersionOf(member, answers))];
+        string[] old =
+        [
+            .. newest
+                .Members.Zip(versions)
+                .Where(pair => pair.Second > 0 && pair.Second < versions.Max())
+                .Select(pair => pair.First.Name),
+        ];
+        return old.Length == 0
+            ? null
+            : $"The members use version {versions.Where(version => version > 0).Min()} of their protocol until {string.Join(", ", old)} {(old.Length == 1 ? "runs" : "run")} the newer version of Loom, too.";
+    }
+
+    /// <summary>
+    /// The newest version that a member speaks with one of those that answer, itself included. 0: none of them says. A
+    /// member of an older version says nothing of versions.
+    /// </summary>
+    public static int VersionOf(ClusterMember member, IEnumerable<ClusterStatusResponse> answers) =>
+        answers
+            .SelectMany(answer => answer.Members)
+            .Where(seen => seen.Id == member.Id)
+            .Select(seen => seen.ProtocolVersion)
+            .DefaultIfEmpty()
+            .Max();
+}

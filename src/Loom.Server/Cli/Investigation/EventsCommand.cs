@@ -1,0 +1,84 @@
+using System.CommandLine;
+using System.Text.Json;
+using Google.Protobuf.Collections;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Output;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Investigation;
+
+/// <summary><c>loom events</c>: what happened on all members, in one list.</summary>
+internal static class EventsCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Option<string> since = new("--since")
+        {
+            DefaultValueFactory = _ => "24h",
+            HelpName = "time",
+            Description = SinceOption.Help,
+        };
+        Command command = new("events", "Show elections, lost members, alarms and other events of all members")
+        {
+            since,
+        };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            ListEventsRequest request = new() { SinceMicros = SinceOption.Parse(parsed.GetValue(since)!) };
+            ListEventsResponse found = await session
+                .Client.ReadAsync((invoker, options) => new Events.EventsClient(invoker).ListAsync(request, options))
+                .ConfigureAwait(false);
+            Write(session, found.Events);
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static void Write(CommandSession session, RepeatedField<MemberEvent> events)
+    {
+        if (session.Data.Mode == OutputMode.JsonLines)
+        {
+            foreach (MemberEvent one in events)
+            {
+                session.Data.Json(json => Fields(json, one));
+            }
+        }
+        else if (session.Data.IsJson)
+        {
+            session.Data.Json(json =>
+            {
+                json.WriteStartArray("events");
+                foreach (MemberEvent one in events)
+                {
+                    json.WriteStartObject();
+                    Fields(json, one);
+                    json.WriteEndObject();
+                }
+
+                json.WriteEndArray();
+            });
+        }
+        else if (events.Count == 0)
+        {
+            session.Note("no member that answers has an event in that time");
+        }
+        else
+        {
+            session.Data.Table(["TIME", "MEMBER", "LEVEL", "EVENT", "TEXT"], [.. events.Select(Row)], isWide: true);
+        }
+    }
+
+    private static string[] Row(MemberEvent one) =>
+        [SinceOption.Text(one.TimeMicros), one.Member, one.Level, one.Name, one.Text];
+
+    private static void Fields(Utf8JsonWriter json, MemberEvent one)
+    {
+        json.WriteString("time", SinceOption.Text(one.TimeMicros));
+        json.WriteString("member", one.Member);
+        json.WriteString("datacenter", one.Datacenter);
+        json.WriteString("level", one.Level);
+        json.WriteNumber("id", one.Id);
+        json.WriteString("name", one.Name);
+        json.WriteString("text", one.Text);
+    }
+}

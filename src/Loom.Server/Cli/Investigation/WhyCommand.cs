@@ -1,0 +1,77 @@
+using System.CommandLine;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Errors;
+using Loom.Store;
+using Loom.Store.Options;
+
+namespace Loom.Server.Cli.Investigation;
+
+/// <summary><c>loom why</c>: the slowest writes of all members, each with its stages and its cause.</summary>
+internal static class WhyCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Option<int> limit = new("--limit")
+        {
+            Description = $"How many writes to explain, at most {SlowWrites.MaxCount}",
+            DefaultValueFactory = _ => 3,
+        };
+        Option<string> since = new("--since")
+        {
+            Description = "How far to look back, such as 10m; at most 1h",
+            DefaultValueFactory = _ => "1h",
+        };
+        Command command = new("why", "Explain the slowest writes of the last hour, and say what to do")
+        {
+            limit,
+            since,
+        };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            string period = parsed.GetValue(since)!;
+            SlowestWritesRequest request = Request(parsed.GetValue(limit), period);
+            SlowestWritesResponse slow = await session
+                .Client.ReadAsync((invoker, options) => new Writes.WritesClient(invoker).SlowestAsync(request, options))
+                .ConfigureAwait(false);
+            if (session.Data.IsJson)
+            {
+                session.Data.Json(json => WhyJson.Write(json, slow));
+                return ExitCode.Ok;
+            }
+
+            WhyText.Write(session.Data, slow.Writes);
+            if (slow.Writes.Count == 0)
+            {
+                session.Note($"No write of the last {period} is known. A member forgets its writes when it restarts.");
+            }
+
+            foreach (string problem in slow.Problems)
+            {
+                session.Note($"The writes of one member are missing: {problem}");
+            }
+
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static SlowestWritesRequest Request(int limit, string since)
+    {
+        if (limit is < 1 or > SlowWrites.MaxCount)
+        {
+            throw new CommandException(
+                ExitCode.Usage,
+                $"--limit is {limit}",
+                $"write a number from 1 to {SlowWrites.MaxCount}"
+            );
+        }
+
+        return GoDuration.Parse(since) is { } within && within > TimeSpan.Zero && within <= SlowWrites.MaxAge
+            ? new SlowestWritesRequest { Limit = limit, WithinSeconds = (int)Math.Ceiling(within.TotalSeconds) }
+            : throw new CommandException(
+                ExitCode.Usage,
+                $"--since is '{since}'",
+                "write a duration such as 10m; members keep their slow writes for 1h"
+            );
+    }
+}

@@ -1,0 +1,66 @@
+using System.CommandLine;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Client;
+using Loom.Server.Cli.Health;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Members;
+
+/// <summary><c>loom member transfer-leadership</c>. Only the leader takes the call, so the command finds it first.</summary>
+internal static class LeadershipCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> named = new("member") { Description = "the voter that shall lead, name or id" };
+        Command command = new("transfer-leadership", "Make another voter the leader") { named };
+        common.SetAction(command, async (parsed, session) =>
+        {
+            ClusterStatusResponse status = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
+            ClusterMember next = new KnownNames(status.Members).Find(parsed.GetValue(named)!);
+            if (next.Id != status.LeaderId)
+            {
+                await TransferAsync(session, EndpointsOfLeader(session, status), next.Id).ConfigureAwait(false);
+            }
+
+            MemberTable.Write(session.Data, [next]);
+            session.Note($"note: {MemberTable.NameOf(next)} is the leader");
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static async Task TransferAsync(CommandSession session, string[] endpoints, ulong next)
+    {
+        using NodeClient leader = session.Client.At(endpoints);
+        await leader
+            .WriteAsync(
+                (invoker, call) =>
+                    new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next }, call)
+            )
+            .ConfigureAwait(false);
+    }
+
+    private static string[] EndpointsOfLeader(CommandSession session, ClusterStatusResponse status) =>
+        status.LeaderId == status.MemberId
+            ? [session.Client.Answered!]
+            : status.Members.FirstOrDefault(m => m.Id == status.LeaderId) switch
+            {
+                null => throw new CommandException(
+                    ExitCode.NoQuorum,
+                    "the cluster has no leader, so nothing was changed",
+                    "loom status shows which members are missing"
+                ),
+                { ClientUrls.Count: 0 } embedded => throw new CommandException(
+                    ExitCode.Failure,
+                    $"the leader {embedded.Name} has no client port, so nothing was changed",
+                    "call TransferLeadershipAsync in its application"
+                ),
+                { } leader when !leader.ClientUrls.Any(session.Client.MayFollow) => throw new CommandException(
+                    ExitCode.Failure,
+                    $"the leader {leader.Name} has a client URL without TLS, so nothing was changed",
+                    "name the leader with --endpoints"
+                ),
+                { } leader => [.. leader.ClientUrls.Where(session.Client.MayFollow)],
+            };
+}

@@ -1,0 +1,101 @@
+using System.Buffers.Binary;
+using System.Diagnostics;
+using Loom.Raft;
+
+namespace Loom.Store.Inspection;
+
+/// <summary>Measures the link to another member: the round trip, the offset of its clock, and who is behind.</summary>
+internal sealed class LinkProbe(IRaftNode node)
+{
+    /// <summary>The fastest one counts: the first also connects, and a busy machine delays some.</summary>
+    private const int Probes = 5;
+    private const int AnswerBytes = 2 * sizeof(long);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+
+    public byte[] Answer()
+    {
+        byte[] answer = new byte[AnswerBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(answer, DateTime.UtcNow.Ticks);
+        BinaryPrimitives.WriteInt64LittleEndian(answer.AsSpan(sizeof(long)), node.Status.AppliedIndex);
+        return answer;
+    }
+
+    /// <summary>Probes for half of the asker's wait at most, and gives this member a third of it to catch up.</summary>
+    public async Task<LinkFacts> MeasureAsync(MemberId other, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        LinkFacts link = new() { To = other.ToString() };
+        long applied = await ProbeAsync(other, link, wait / 2, cancellationToken).ConfigureAwait(false);
+
+        // Under load two members never stand at the same entry. Only one that stays behind a fixed entry lags.
+        long began = Stopwatch.GetTimestamp();
+        while (node.Status.AppliedIndex < applied && Stopwatch.GetElapsedTime(began) < wait / 3)
+        {
+            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+        }
+
+        RaftNodeStatus status = node.Status;
+        link.EntriesBehind = Math.Max(0, applied - status.AppliedIndex);
+        link.IsConnected = DoctorQuestions.Hears(status, other);
+        if (status.Peers.FirstOrDefault(peer => peer.Id == other) is { } known)
+        {
+            link.Problem = known.Problem.Length > 0 ? known.Problem : null;
+            link.ProtocolVersion = known.ProtocolVersion;
+            link.RoundTripMilliseconds ??=
+                link.IsConnected && double.IsFinite(known.RttMilliseconds)
+                    ? Math.Round(known.RttMilliseconds, 3)
+                    : null;
+        }
+
+        return link;
+    }
+
+    /// <summary>Returns what the other member had applied at its first answer; 0: it gave none.</summary>
+    private async Task<long> ProbeAsync(
+        MemberId other,
+        LinkFacts link,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    )
+    {
+        long began = Stopwatch.GetTimestamp();
+        long? applied = null;
+        for (int i = 0; i < Probes && limit - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } left; i++)
+        {
+            long sent = DateTime.UtcNow.Ticks;
+            MemberAnswer answer = await node
+                .Questions.AskAsync(other, DoctorQuestions.Probe, default, left, cancellationToken)
+                .ConfigureAwait(false);
+            if (answer.Problem is not null || answer.Bytes.Length < AnswerBytes)
+            {
+                // Timers may fire a little early.
+                link.IsLate = !link.HasAnswered && Stopwatch.GetElapsedTime(began) > limit * 0.9;
+                break;
+            }
+
+            Note(link, answer, sent, DateTime.UtcNow.Ticks);
+            applied ??= BinaryPrimitives.ReadInt64LittleEndian(answer.Bytes.Span[sizeof(long)..]);
+        }
+
+        return applied ?? 0;
+    }
+
+    private static void Note(LinkFacts link, MemberAnswer answer, long sent, long received)
+    {
+        // The other member read its clock between the two readings here. The middle is wrong by half of that at most.
+        double error = Math.Abs(received - sent) / 2.0;
+        double offset = BinaryPrimitives.ReadInt64LittleEndian(answer.Bytes.Span) - sent - error;
+        if (!link.HasAnswered || Milliseconds(error) < link.ClockErrorMilliseconds)
+        {
+            (link.ClockOffsetMilliseconds, link.ClockErrorMilliseconds) = (Milliseconds(offset), Milliseconds(error));
+        }
+
+        link.RoundTripMilliseconds = Math.Min(
+            link.RoundTripMilliseconds ?? double.MaxValue,
+            Milliseconds(answer.RoundTrip.Ticks)
+        );
+        link.HasAnswered = true;
+    }
+
+    private static double Milliseconds(double ticks) => Math.Round(ticks / TimeSpan.TicksPerMillisecond, 3);
+}

@@ -1,0 +1,67 @@
+using System.Runtime.InteropServices;
+using Loom.Raft.Platform;
+
+namespace Loom.Store.Inspection;
+
+/// <summary>Reads what the system says of this member's disk and process.</summary>
+internal sealed class OwnMachine(LoomOptions options)
+{
+    private readonly string directory = Path.GetFullPath(options.DataDirectory);
+    private readonly Lock gate = new();
+    private Task<(DiskFacts?, string?)>? reading;
+
+    /// <summary>The facts, or why there are none.</summary>
+    public async Task<(DiskFacts? Facts, string? Problem)> DiskAsync(TimeSpan limit, CancellationToken stop)
+    {
+        Task<(DiskFacts?, string?)> read;
+        lock (gate)
+        {
+            // A file system that hangs keeps the thread. All examinations share that one.
+            read = reading = reading is { IsCompleted: false } ? reading : Task.Run(ReadDisk, CancellationToken.None);
+        }
+
+        try
+        {
+            return await read.WaitAsync(limit, stop).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return (null, $"the file system of {directory} did not answer in time");
+        }
+    }
+
+    public ProcessFacts Process() =>
+        new()
+        {
+            System = $"{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}",
+            Runtime = RuntimeInformation.FrameworkDescription,
+            Processors = Environment.ProcessorCount,
+            ResidentBytes = Environment.WorkingSet,
+            MemoryLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+            RecordMemoryBytes = options.RecordMemoryBytes + options.RecordIndexBytes,
+            OpenFiles = NativeCalls.IsLinux ? FileDescriptors.CountOpen() : null,
+            FileLimit = FileDescriptors.Limit,
+        };
+
+    private (DiskFacts?, string?) ReadDisk()
+    {
+        try
+        {
+            DriveInfo drive = new(directory);
+            DiskFacts facts = new()
+            {
+                Directory = directory,
+                FileSystem = drive.DriveFormat,
+                FreeBytes = drive.AvailableFreeSpace,
+                TotalBytes = drive.TotalSize,
+                FreeInodes = Posix.FreeInodes(directory),
+                MinFreeBytes = options.MinFreeDiskBytes,
+            };
+            return (facts, null);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return (null, $"the file system of {directory} cannot be examined: {fault.Message}");
+        }
+    }
+}

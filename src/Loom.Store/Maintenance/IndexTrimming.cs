@@ -1,0 +1,78 @@
+using Loom.Store.Apply;
+using Loom.Store.Diagnostics;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>
+/// Frees the memory of compacted keys. It begins when a compaction is applied, and goes on in small steps until nothing
+/// is left.
+/// </summary>
+internal sealed class IndexTrimming : IAsyncDisposable
+{
+    /// <summary>Keys that one step trims at most.</summary>
+    public const int StepKeys = 1024;
+
+    private readonly LoomStateMachine machine;
+    private readonly ILogger log;
+
+    // Never disposed: the applier may signal until the node is closed, which is later.
+    private readonly SemaphoreSlim began = new(0, 1);
+    private readonly CancellationTokenSource closing = new();
+    private readonly Task trimming;
+
+    public IndexTrimming(LoomStateMachine machine, ILogger log)
+    {
+        this.machine = machine;
+        this.log = log;
+        machine.Trimming.MayGoOn = Signal;
+        trimming = TrimAsync(closing.Token);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await closing.CancelAsync().ConfigureAwait(false);
+        await trimming.ConfigureAwait(false);
+        closing.Dispose();
+    }
+
+    /// <summary>
+    /// Called on the applier's thread, or on that of a reader of a snapshot: it only signals. One signal is enough,
+    /// because the loop runs until nothing is left.
+    /// </summary>
+    private void Signal()
+    {
+        try
+        {
+            began.Release();
+        }
+        catch (SemaphoreFullException) { }
+    }
+
+    private async Task TrimAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (true)
+            {
+                await began.WaitAsync(cancellationToken).ConfigureAwait(false);
+                while (!cancellationToken.IsCancellationRequested && machine.Trimming.Step(StepKeys))
+                {
+                    await Task.Yield();
+                }
+            }
+        }
+        catch (OperationCanceledException) { }
+        // Whatever the error is, closing must go on to the node. The applier trims as well, and meets the same error.
+#pragma warning disable CA1031
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            log.LogCritical(
+                StoreEvents.TrimmingFailed,
+                exception,
+                "Trimming compacted keys failed and has ended on this member: its memory is no longer given back. Restart it: its state is rebuilt from the log."
+            );
+        }
+    }
+}

@@ -1,0 +1,157 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
+using Loom.Store.State;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>
+/// History makes room before a put is refused for the quota: versions that were replaced more than three minutes ago
+/// go. Otherwise a client that writes before each compaction, as Kubernetes does, could never compact a full store.
+/// Younger history stays: clients that read in pages, or begin a watch again where it broke off, need it.
+/// It goes too only if writes are refused otherwise, and much of it is of jobs or of keys with a lease.
+/// </summary>
+/// <param name="machine">The state.</param>
+/// <param name="quotaBytes">Most bytes of state; 0: no quota, and nothing to do.</param>
+/// <param name="nearBytes">From this size on the leader drops old history by itself. Every member does when its own
+/// quota would refuse a put.</param>
+/// <param name="propose">Proposes a compaction.</param>
+/// <param name="log">Told once an hour at most.</param>
+internal sealed class QuotaHistory(
+    LoomStateMachine machine,
+    long quotaBytes,
+    long nearBytes,
+    Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
+    ILogger log
+)
+{
+    /// <summary>History that is younger stays, unless short-lived keys have filled the store.</summary>
+    public const long KeptMilliseconds = 3 * 60_000;
+
+    private const long PauseMilliseconds = 10_000;
+    private const long SayAgainMilliseconds = 60 * 60_000;
+
+    // Trimming takes milliseconds, unless a backup or a snapshot that is being read holds it up: then the put is
+    // refused.
+    private const int TrimWaits = 100;
+    private static readonly TimeSpan TrimWait = TimeSpan.FromMilliseconds(10);
+
+    private readonly Lock gate = new();
+    private readonly RevisionAges ages = new(quotaBytes > 0 ? KeptMilliseconds : 0, PauseMilliseconds);
+    private Task dropping = Task.CompletedTask;
+    private long old;
+    private long againAt = long.MinValue;
+    private long sayAt = long.MinValue;
+    private long heldUp = -1;
+
+    /// <summary>Ends with what is under way.</summary>
+    public Task UnderWay
+    {
+        get
+        {
+            lock (gate)
+            {
+                return dropping;
+            }
+        }
+    }
+
+    /// <summary>Samples ages, and drops what is old where the state is near its quota. One thread.</summary>
+    public void Look(long now, bool leads, CancellationToken stop)
+    {
+        StateGeneration state = machine.Current;
+        ages.Sample(now, state.Revision);
+        Volatile.Write(ref old, ages.Newest(now));
+
+        // The alarm refuses puts that would fit, so no put asks for room.
+        if (leads && state.Alarms.Has(AlarmKind.NoSpace) && state.Sizes.InUseBytes >= nearBytes && HasTransient(state))
+        {
+            _ = MakeRoomAsync(dropsYoung: true, stop);
+        }
+
+        if (
+            quotaBytes <= 0
+            || state.Sizes.InUseBytes < (leads ? nearBytes : quotaBytes)
+            || !HasOld(state)
+            || now < againAt
+        )
+        {
+            return;
+        }
+
+        againAt = now + PauseMilliseconds;
+        if (now >= sayAt)
+        {
+            sayAt = now + SayAgainMilliseconds;
+            log.LogWarning(
+                StoreEvents.HistoryDroppedForQuota,
+                "The state has {InUse} of the {Quota} bytes of its quota. History older than {Minutes} minutes is dropped now, and each time this happens. To avoid it, compact regularly (--auto-compaction-retention, LoomOptions.AutoCompactionPeriod) or raise --quota-backend-bytes (LoomOptions.QuotaBytes)",
+                state.Sizes.InUseBytes,
+                quotaBytes,
+                KeptMilliseconds / 60_000
+            );
+        }
+
+        _ = MakeRoomAsync(dropsYoung: false, stop);
+    }
+
+    /// <summary>
+    /// Drops what is old, once for all who ask. Completes when its space is free, or cannot be for now; at once when
+    /// there is nothing to drop. Any thread.
+    /// </summary>
+    /// <param name="dropsYoung">Drops all history, if that of short-lived keys is worth it.</param>
+    /// <param name="stop">Ends the work.</param>
+    public Task MakeRoomAsync(bool dropsYoung, CancellationToken stop)
+    {
+        lock (gate)
+        {
+            StateGeneration state = machine.Current;
+            long to = dropsYoung && HasTransient(state) ? state.Revision : Volatile.Read(ref old);
+            bool drops = to > Math.Max(0, state.CompactRevision);
+            if (dropping.IsCompleted && !stop.IsCancellationRequested && (drops || IsTrimming(state)))
+            {
+                dropping = DropAsync(drops ? to : 0, stop);
+            }
+
+            return dropping;
+        }
+    }
+
+    private bool HasOld(StateGeneration state) => Volatile.Read(ref old) > Math.Max(0, state.CompactRevision);
+
+    /// <summary>A small gain would make each reader of pages begin again, and soon once more.</summary>
+    private bool HasTransient(StateGeneration state) =>
+        quotaBytes > 0 && state.TransientHistoryBytes >= (quotaBytes - nearBytes) / 2;
+
+    private bool IsTrimming(StateGeneration state) =>
+        machine.Trimming.Done < state.CompactRevision && Volatile.Read(ref heldUp) != state.CompactRevision;
+
+    private async Task DropAsync(long to, CancellationToken stop)
+    {
+        try
+        {
+            if (to > 0)
+            {
+                await propose(new CompactCommand(to), stop).ConfigureAwait(false);
+            }
+
+            for (int i = 0; machine.Trimming.Done < machine.Current.CompactRevision; i++)
+            {
+                if (i == TrimWaits)
+                {
+                    Volatile.Write(ref heldUp, machine.Current.CompactRevision);
+                    return;
+                }
+
+                await Task.Delay(TrimWait, stop).ConfigureAwait(false);
+            }
+        }
+        catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
+        {
+            // Another member was faster, or there is no quorum, or the store closes.
+            log.LogDebug(StoreEvents.HistoryNotDropped, exception, "Old history was not dropped by this member");
+        }
+    }
+}

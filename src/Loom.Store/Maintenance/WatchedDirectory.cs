@@ -1,0 +1,82 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Loom.Raft.Platform;
+using Loom.Store.Diagnostics;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>
+/// Tells whether this process watches its own data directory. A host that reloads its configuration files watches its
+/// content root with all folders below it, and then each write to the log wakes one of its threads. The library cannot
+/// end that watch, because it is the application's.
+/// </summary>
+internal static class WatchedDirectory
+{
+    private const int CurrentDirectory = -100;
+    private const int Inode = 0x100;
+
+    public static void Warn(string directory, ILogger log)
+    {
+        if (NativeCalls.IsLinux && IsWatched(directory))
+        {
+            log.LogWarning(
+                StoreEvents.DirectoryWatched,
+                "This process watches its data directory {Directory} for changes, so each write wakes one of its threads. The cause is usually the reload of appsettings.json. "
+                    + "Set DataDirectory to a place outside the application's folder, or start the application with DOTNET_hostBuilder__reloadConfigOnChange=false.",
+                Path.GetFullPath(directory)
+            );
+        }
+    }
+
+    /// <summary>
+    /// The kernel lists what is watched by device and inode. On btrfs the devices differ, and the answer is false.
+    /// </summary>
+    internal static unsafe bool IsWatched(string directory)
+    {
+        Description found;
+        if (NativeCalls.StatX(CurrentDirectory, directory, 0, Inode, &found) != 0)
+        {
+            return false;
+        }
+
+        string watch = string.Create(
+            CultureInfo.InvariantCulture,
+            $" ino:{found.Inode:x} sdev:{(found.DeviceMajor << 20) | found.DeviceMinor:x} "
+        );
+        foreach (FileInfo descriptor in new DirectoryInfo(NativeCalls.OfThisProcess("fd")).EnumerateFiles())
+        {
+            try
+            {
+                if (
+                    descriptor.LinkTarget == "anon_inode:inotify"
+                    && File.ReadLines(NativeCalls.OfThisProcess("fdinfo/" + descriptor.Name))
+                        .Any(line => line.Contains(watch, StringComparison.Ordinal))
+                )
+                {
+                    return true;
+                }
+            }
+            catch (IOException)
+            {
+                // It was closed meanwhile.
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Of struct statx, which is the same on every architecture.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
+    private struct Description
+    {
+        [FieldOffset(32)]
+        public ulong Inode;
+
+        [FieldOffset(136)]
+        public uint DeviceMajor;
+
+        [FieldOffset(140)]
+        public uint DeviceMinor;
+    }
+}

@@ -1,0 +1,160 @@
+using System.Globalization;
+using Loom.Raft;
+using Loom.Store.Events;
+using Loom.Store.Model;
+using Loom.Store.Storage;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Looks at the data directory of a member that does not run: every checksum, and whether a member would start from it.
+/// Nothing is changed.
+/// </summary>
+public static class LoomDirectory
+{
+    /// <summary>Reads the whole directory: as long as its files take. What is damaged is in the report.</summary>
+    /// <exception cref="LoomException">CannotOpen: a member runs in it, or it is no data directory.</exception>
+    public static LoomDirectoryReport Verify(string path)
+    {
+        try
+        {
+            using RaftDirectory directory = RaftDirectory.OpenForReading(path);
+            RaftDirectoryReport raft = directory.Examine();
+            List<CheckpointReport> checkpoints = new CheckpointExamination(
+                Path.Combine(directory.Path, "records"),
+                raft.ClusterId,
+                raft.MemberId
+            ).Run();
+            string? obstacle = ProblemOf(raft, checkpoints, out string start);
+            return new LoomDirectoryReport
+            {
+                Path = directory.Path,
+                Raft = raft,
+                Checkpoints = checkpoints,
+                Damage =
+                [
+                    .. raft.Faults.Select(fault => fault.Message),
+                    .. raft.Dispensable,
+                    .. checkpoints.Select(checkpoint => checkpoint.Damage).OfType<string>(),
+                ],
+                WouldStart = obstacle is null,
+                Start = obstacle ?? start,
+            };
+        }
+        catch (RaftException fault)
+        {
+            throw Faults.Translate(fault, isWrite: false, CancellationToken.None);
+        }
+    }
+
+    /// <summary>
+    /// The events that the member of a directory has kept, the oldest first: 1,000 at most. Damaged ones are left out.
+    /// Their member and datacenter are empty. It also works while the member runs.
+    /// </summary>
+    /// <exception cref="IOException">The directory has no file of events, or the file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not read the file.</exception>
+    public static IReadOnlyList<LoomEvent> ReadEvents(string path)
+    {
+        using JournalFile file = new(path);
+        return
+        [
+            .. file.Peek()
+                .OfType<KeptEvent>()
+                .OrderBy(kept => kept.Number)
+                .Select(kept => new LoomEvent(
+                    kept.Time,
+                    "",
+                    "",
+                    kept.Level,
+                    kept.Id.Id,
+                    kept.Id.Name ?? "",
+                    kept.Text
+                )),
+        ];
+    }
+
+    /// <summary>Why no member would start from it; null: it would, from what <paramref name="start"/> says.</summary>
+    private static string? ProblemOf(RaftDirectoryReport raft, List<CheckpointReport> checkpoints, out string start)
+    {
+        start = "";
+        if (raft.Faults.Count > 0)
+        {
+            return "what is damaged cannot be done without; in a larger cluster the member puts the directory aside and joins again, alone it refuses";
+        }
+
+        if (raft.Log is not { } log)
+        {
+            start =
+                (
+                    raft.RestoredFrom is null
+                        ? ""
+                        : string.Create(
+                            CultureInfo.InvariantCulture,
+                            $"from the backup {raft.RestoredFrom}, up to entry {raft.RestoredIndex}; "
+                        )
+                )
+                + (
+                    raft.Proposed.Count == 0
+                        ? "a cluster is to be formed first"
+                        : $"it has agreed to form a cluster of {string.Join(", ", raft.Proposed)}"
+                );
+            return
+                raft.RestoredFrom is null
+                || checkpoints.Exists(one =>
+                    one is { IsInstalled: true, Damage: null } && one.Index == raft.RestoredIndex
+                )
+                ? null
+                : "the state that was restored is not whole: remove what is in the directory, and restore it again";
+        }
+
+        CheckpointReport? newest = checkpoints.FirstOrDefault(one =>
+            one.Damage is null && (one.IsInstalled ? one.Index == log.BaseIndex : one.Index >= log.BaseIndex)
+        );
+        if (newest is not null)
+        {
+            start = string.Create(
+                CultureInfo.InvariantCulture,
+                $"from the checkpoint at entry {newest.Index} and {log.LastIndex - newest.Index} entries of the log"
+            );
+            return LostTail(log, newest);
+        }
+
+        if (log.BaseIndex == 0)
+        {
+            start = "from the whole log";
+            return null;
+        }
+
+        string missing = string.Create(
+            CultureInfo.InvariantCulture,
+            $"no checkpoint can be used, and the log begins after entry {log.BaseIndex}"
+        );
+        start = string.Create(
+            CultureInfo.InvariantCulture,
+            $"without a state: {missing}; it keeps its id and its log, votes, answers no read, and takes the state of another member that holds entry {log.BaseIndex} (what is left of its own is kept in records/given-up until then)"
+        );
+        return log.Configuration.Members.Count > 1
+            ? null
+            : $"{missing}, and in a cluster of one there is no member to take a state from: restore a backup";
+    }
+
+    /// <summary>L9: a state that the log does not lead to.</summary>
+    private static string? LostTail(RaftLogReport log, CheckpointReport newest)
+    {
+        if (newest.Index > log.LastIndex)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"the log has lost its tail: it ends at entry {log.LastIndex}, and the checkpoint is at entry {newest.Index}"
+            );
+        }
+
+        long term = log.TermAt(newest.Index);
+        return newest.Index == 0 || term == newest.Term
+            ? null
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"entry {newest.Index} is of term {term} in the log and of term {newest.Term} in the checkpoint"
+            );
+    }
+}

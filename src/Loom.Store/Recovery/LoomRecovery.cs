@@ -1,0 +1,235 @@
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Backups;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
+using Loom.Store.State;
+using Loom.Store.Storage;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Begins a new cluster from what a lost one has left, when no quorum of its data directories is left. The directories
+/// are only read.
+/// </summary>
+public static class LoomRecovery
+{
+    /// <summary>
+    /// Reads the data directory of a member that does not run, and applies its log in memory up to the last entry. What
+    /// is damaged is in <see cref="LoomSurvivor.Problem"/>.
+    /// </summary>
+    /// <exception cref="LoomException">CannotOpen: a member runs in it, or it is no data directory.</exception>
+    public static LoomSurvivor Examine(string path, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            using RaftDirectory directory = RaftDirectory.OpenForReading(path);
+            RaftDirectoryReport raft = directory.Examine();
+            LoomSurvivor found = new()
+            {
+                Path = Path.GetFullPath(directory.Path),
+                Machine = Environment.MachineName,
+                Name = raft.Name ?? raft.MemberId.ToString(),
+                Member = raft.MemberId,
+                ClusterId = raft.ClusterId,
+                Token = raft.Token,
+                Starts = raft.Starts,
+                Written = LastWrite(directory.Path),
+                Problem = raft.Faults.Count == 0 ? null : string.Join(" ", raft.Faults.Select(fault => fault.Message)),
+            };
+            try
+            {
+                return ReadState(directory, found, cancellationToken);
+            }
+            catch (Exception e) when (e is RaftException or LoomException or IOException)
+            {
+                return found with { Problem = found.Problem ?? e.Message };
+            }
+        }
+        catch (RaftException fault)
+        {
+            throw Faults.Translate(fault, isWrite: false, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Writes the state at the end of the best directory's log to a backup, and restores that into a new data directory
+    /// (<see cref="LoomBackup.Restore(string, LoomOptions, long, bool, CancellationToken)"/>). The new cluster has a later epoch, and another one than a cluster that is made
+    /// of another member's directory. Killed at any moment, it can be called again: it then goes on with a whole backup,
+    /// and makes the new directory anew.
+    /// </summary>
+    /// <param name="plan">
+    /// Made of all that is left. Its best directory must be on this machine, and as it was examined. It stays as it is.
+    /// What of it is damaged is left out.
+    /// </param>
+    /// <param name="backup">
+    /// The file for the backup. Further members of the new cluster are restored from it. One that is there must hold the
+    /// same state. It is encrypted if <paramref name="options"/> has a <see cref="LoomOptions.BackupKeyFile"/>.
+    /// </param>
+    /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
+    /// anything, except what an interrupted call left.</param>
+    /// <param name="revisionBump">As <see cref="LoomBackup.Restore(string, LoomOptions, long, bool, CancellationToken)"/> takes it.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    /// <exception cref="LoomException">TargetExists: the directory or the backup holds something else. CannotOpen: the
+    /// plan has an obstacle (<see cref="LoomRecoveryPlan.Obstacle"/>), the directory has changed, or a member runs in
+    /// it.</exception>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public static async Task<LoomRestoreReport> RecoverAsync(
+        LoomRecoveryPlan plan,
+        string backup,
+        LoomOptions options,
+        long revisionBump = LoomBackup.DefaultRevisionBump,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(plan);
+        ArgumentNullException.ThrowIfNull(options);
+        LoomSurvivor best = RequireNoObstacle(plan);
+        RequireOutside(best.Path, backup);
+        RequireOutside(best.Path, options.DataDirectory);
+        try
+        {
+            _ = RaftRestoration.Check(options.ToRaft());
+            using RaftDirectory directory = RaftDirectory.OpenForReading(best.Path);
+            using LoomStateMachine machine = MachineOf(directory);
+            using RaftReplay replay = directory.Replay(machine);
+            RequireSame(best, replay);
+            LoomBackupKeys? keys = BackupSettings.Keys(options);
+            LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, keys, cancellationToken) : null;
+            if (saved is not null && !IsOf(saved, replay))
+            {
+                throw Faults.TargetExists(backup);
+            }
+
+            RaftRestoration.RemoveUnused(options.DataDirectory, saved is null ? [] : Convert.FromHexString(saved.Hash));
+            if (!RaftRestoration.IsFree(options.DataDirectory))
+            {
+                throw Faults.TargetExists(options.DataDirectory);
+            }
+
+            if (saved is null)
+            {
+                await SaveAsync(replay, backup, keys, cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (RaftException fault)
+        {
+            throw Faults.Translate(fault, isWrite: false, cancellationToken);
+        }
+
+        return LoomBackup.Restore(backup, options, revisionBump, cancellationToken: cancellationToken);
+    }
+
+    private static async Task SaveAsync(
+        RaftReplay replay,
+        string backup,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    )
+    {
+        replay.ApplyTo(replay.LastIndex, cancellationToken);
+        LoomBackupStream archive = new(replay.Capture(header => WithEpochOf(replay, header)));
+        await using (archive.ConfigureAwait(false))
+        {
+            _ = await LoomBackup
+                .SaveAsync(archive, backup, keys, cancellationToken: cancellationToken)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Two survivors, each looked at alone, would make two clusters. So every member is accounted for.</summary>
+    private static LoomSurvivor RequireNoObstacle(LoomRecoveryPlan plan) =>
+        plan.Obstacle switch
+        {
+            LoomRecoveryObstacle.None when plan.Best is { } best => best,
+            LoomRecoveryObstacle.QuorumLeft => throw Refused(
+                "A quorum of the cluster is left. Start its members with their data directories: nothing is lost then."
+            ),
+            LoomRecoveryObstacle.OpenVoters => throw Refused(
+                $"These members may hold more than {plan.Best!.Path}: {string.Join(", ", plan.Open)}. Examine their directories, too, or name them as lost (LoomRecoveryPlan.Of)."
+            ),
+            _ => throw Refused("No directory is in order. Restore a backup, or accept the risk (LoomRecoveryPlan.Of)."),
+        };
+
+    /// <summary>A member has run in it since, or the path means another directory on this machine.</summary>
+    private static void RequireSame(LoomSurvivor best, RaftReplay found)
+    {
+        if (
+            (found.ClusterId, found.Member, found.LastTerm, found.LastIndex)
+            != (best.ClusterId, best.Member, best.LastTerm, best.LastIndex)
+        )
+        {
+            throw Refused(
+                $"{best.Path} does not hold what was examined on {best.Machine}. Keep its member stopped, and examine all directories again."
+            );
+        }
+    }
+
+    /// <summary>Nothing is written into a directory that was the last one of a cluster.</summary>
+    private static void RequireOutside(string source, string target)
+    {
+        string inside = Path.TrimEndingDirectorySeparator(Path.GetFullPath(source)) + Path.DirectorySeparatorChar;
+        if (Path.GetFullPath(target).StartsWith(inside, StringComparison.Ordinal))
+        {
+            throw Refused($"{target} is inside {source}, which must stay as it is. Choose another place.");
+        }
+    }
+
+    private static LoomException Refused(string why) =>
+        new(LoomErrorCode.CannotOpen, $"LOOM1019: {why} Nothing was changed.");
+
+    private static LoomSurvivor ReadState(
+        RaftDirectory directory,
+        LoomSurvivor found,
+        CancellationToken cancellationToken
+    )
+    {
+        using LoomStateMachine machine = MachineOf(directory);
+        using RaftReplay replay = directory.Replay(machine);
+        replay.ApplyTo(replay.CommittedIndex, cancellationToken);
+        long committed = machine.Revision;
+        replay.ApplyTo(replay.LastIndex, cancellationToken);
+        return found with
+        {
+            Member = replay.Member,
+            ClusterId = replay.ClusterId,
+            Configuration = replay.Configuration,
+            KnowsMembers = replay.LeftOut is null,
+            Problem = found.Problem ?? (replay.LeftOut is { } why ? $"Not all of it can be used: {why}." : null),
+            LastTerm = replay.AppliedTerm,
+            LastIndex = replay.AppliedIndex,
+            Revision = machine.Revision,
+            CommittedRevision = committed,
+            Keys = machine.Index.LiveKeys,
+            Epoch = machine.Current.Epoch,
+        };
+    }
+
+    private static LoomStateMachine MachineOf(RaftDirectory directory) =>
+        new(new KeyIndex(), new StoredRecordDirectory(Path.Combine(directory.Path, "records")));
+
+    /// <summary>
+    /// Two clusters may be made of two directories by mistake. The members' places in their configuration tell the epochs
+    /// apart. It stands in the backup, so that all members that are restored from it agree.
+    /// </summary>
+    private static ReadOnlyMemory<byte> WithEpochOf(RaftReplay replay, ReadOnlyMemory<byte> encoded)
+    {
+        StateHeader header = StateHeader.Decode(encoded.Span);
+        int place = replay.Configuration.Members.TakeWhile(member => member.Id != replay.Member).Count();
+        return (header with { State = header.State with { Epoch = header.State.Epoch + place } }).Encode();
+    }
+
+    private static bool IsOf(LoomBackupReport saved, RaftReplay replay) =>
+        saved.ClusterId == replay.ClusterId
+        && saved.Source == replay.Member
+        && saved.Index == replay.LastIndex
+        && saved.Term == replay.LastTerm;
+
+    private static DateTimeOffset LastWrite(string path)
+    {
+        DirectoryInfo log = new(Path.Combine(path, "raft"));
+        return log.Exists
+            ? log.EnumerateFiles().Select(file => new DateTimeOffset(file.LastWriteTimeUtc)).DefaultIfEmpty().Max()
+            : default;
+    }
+}

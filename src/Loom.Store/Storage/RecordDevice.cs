@@ -1,0 +1,260 @@
+using FASTER.core;
+using Loom.Raft.Platform;
+using Microsoft.Win32.SafeHandles;
+
+namespace Loom.Store.Storage;
+
+/// <summary>
+/// FASTER's log as files <c>hlog.log.0, .1, …</c>, read and written by threads of its own (N3): FASTER's managed device
+/// completes on the thread pool, where callers that wait for a completion may have taken every thread.
+/// </summary>
+/// <remarks>
+/// A failed or short write is reported to <see cref="RecordFaults"/> and then, to FASTER, as done, so that the callers
+/// in there return.
+/// It is safe because from the report on the store neither serves nor accepts anything.
+/// Writes are not flushed one by one: a checkpoint flushes the files before it names them
+/// (<see cref="RecordFiles.Flush"/>), and what is written long before it goes file by file. FASTER deletes no file: what
+/// the checkpoint before needs stays until the next one is durable (H15, <see cref="RecordFiles.DeleteBelow"/>).
+/// </remarks>
+internal sealed class RecordDevice : StorageDeviceBase
+{
+    private const uint Sector = 512;
+    private const int SpaceRetryMilliseconds = 100;
+
+    // Of the reader whose request or completion this thread is carrying, so that a second read of the same record
+    // (FASTER guesses the length first) wakes the right one.
+    [ThreadStatic]
+    private static ReadFlight? flight;
+
+    private readonly RecordFaults faults;
+    private readonly RecordThreads readers;
+    private readonly RecordThreads writer;
+    private long readsEnded;
+    private volatile bool closing;
+    private volatile bool stopping;
+
+    public RecordDevice(string path, RecordStoreOptions options, RecordFaults faults)
+        : base(path, Sector, -1)
+    {
+        PageBytes = (int)options.PageBytes;
+        SegmentBytes = (int)options.SegmentBytes;
+        Files = new RecordFiles(path, SegmentBytes, faults);
+        Reserve = new RecordReserve(path, Files, options);
+        this.faults = faults;
+        readers = new("loom-records-read", 16, faults);
+        writer = new("loom-records-write", 1, faults);
+    }
+
+    /// <summary>Of the reader that issues reads on this thread.</summary>
+    public static ReadFlight? Flight
+    {
+        get => flight;
+        set => flight = value;
+    }
+
+    /// <summary>
+    /// How many reads have ended, of those that waited for the disk: while it grows the disk does not hang.
+    /// </summary>
+    public long ReadsEnded => Volatile.Read(ref readsEnded);
+
+    public int PageBytes { get; }
+
+    public int SegmentBytes { get; }
+
+    /// <summary>The files that the log is in.</summary>
+    public RecordFiles Files { get; }
+
+    /// <summary>The disk space that the log has ahead of its end.</summary>
+    public RecordReserve Reserve { get; }
+
+    /// <summary>
+    /// During a recovery: what lies outside of this range is read as zeros. It is unchecked and may stem from an
+    /// earlier run of this member. FASTER takes the whole of a page for records.
+    /// </summary>
+    public (long Begin, long End) Visible { get; set; } = (0, long.MaxValue);
+
+    /// <summary>For tests: throws or returns in place of the disk.</summary>
+    internal Action<long, int>? BeforeWrite { get; set; }
+
+    /// <summary>For tests: blocks in place of the disk.</summary>
+    internal Action? BeforeRead { get; set; }
+
+    /// <inheritdoc/>
+    public override void WriteAsync(
+        IntPtr sourceAddress,
+        int segmentId,
+        ulong destinationAddress,
+        uint numBytesToWrite,
+        DeviceIOCompletionCallback callback,
+        object context
+    ) =>
+        writer.Post(() =>
+        {
+            try
+            {
+                Write(sourceAddress, segmentId, (long)destinationAddress, (int)numBytesToWrite);
+                if (!closing)
+                {
+                    Files.FlushBehind(segmentId);
+                }
+            }
+#pragma warning disable CA1031 // Whatever it was, the page is lost and the replica ends.
+            catch (Exception e)
+#pragma warning restore CA1031
+            {
+                faults.Report(
+                    new IOException(
+                        $"write {FileName}.{segmentId} @{destinationAddress} +{numBytesToWrite}: {e.Message}",
+                        e
+                    )
+                );
+            }
+
+            callback(0, numBytesToWrite, context);
+        });
+
+    /// <inheritdoc/>
+    public override void ReadAsync(
+        int segmentId,
+        ulong sourceAddress,
+        IntPtr destinationAddress,
+        uint readLength,
+        DeviceIOCompletionCallback callback,
+        object context
+    )
+    {
+        ReadFlight? issuer = flight;
+        issuer?.Add(readLength);
+        if (
+            BeforeRead is null
+            && CachedRead.TryRead(Files.Open(segmentId), (long)sourceAddress, destinationAddress, (int)readLength)
+        )
+        {
+            Hide(segmentId, (long)sourceAddress, destinationAddress, (int)readLength);
+            callback(0, readLength, context);
+            issuer?.Arrived.Set();
+            return;
+        }
+
+        readers.Post(() =>
+        {
+            flight = issuer;
+            uint error = 0,
+                got = 0;
+            try
+            {
+                BeforeRead?.Invoke();
+                got = Read(segmentId, (long)sourceAddress, destinationAddress, (int)readLength);
+            }
+#pragma warning disable CA1031
+            catch (Exception e)
+#pragma warning restore CA1031
+            {
+                faults.Report(
+                    new IOException($"read {FileName}.{segmentId} @{sourceAddress} +{readLength}: {e.Message}", e)
+                );
+                error = 5;
+            }
+
+            try
+            {
+                // What a completion throws goes no further: the reader, whose read is not completed, finds the fault.
+                callback(error, got, context);
+            }
+            finally
+            {
+                Interlocked.Increment(ref readsEnded);
+                issuer?.Arrived.Set();
+                flight = null;
+            }
+        });
+    }
+
+    private unsafe void Write(IntPtr source, int segment, long at, int length)
+    {
+        while (true)
+        {
+            try
+            {
+                SafeFileHandle file = Files.Open(segment);
+                BeforeWrite?.Invoke(((long)segment * segmentSize) + at, length);
+                RandomAccess.Write(file, new ReadOnlySpan<byte>((void*)source, length), at);
+                Files.Written(segment);
+                return;
+            }
+            catch (IOException e) when (Posix.IsOutOfSpace(e.HResult) && !stopping)
+            {
+                // Nothing is lost: the page is in memory until it is written. It comes to this only for what was not
+                // reserved (a delete of millions, a file system that cannot).
+                Thread.Sleep(SpaceRetryMilliseconds);
+            }
+        }
+    }
+
+    /// <summary>Deletes nothing: the checkpoint before may need the file (H15).</summary>
+    public override void RemoveSegment(int segment) { }
+
+    /// <inheritdoc/>
+    public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result)
+    {
+        RemoveSegment(segment);
+        callback(result);
+    }
+
+    /// <inheritdoc/>
+    public override long GetFileSize(int segment) => segmentSize;
+
+    /// <inheritdoc/>
+    public override void Dispose() => Stop(Environment.TickCount64);
+
+    /// <summary>Finishes the writes that were asked for, and takes no more. False: one hangs in the disk.</summary>
+    public bool StopWriting(long untilTicks)
+    {
+        closing = true;
+        return writer.Stop(untilTicks);
+    }
+
+    /// <summary>
+    /// Finishes what was asked for and closes the files. False: a thread hangs in the disk, and everything stays open
+    /// that it may use.
+    /// </summary>
+    public bool Stop(long untilTicks)
+    {
+        closing = stopping = true;
+        if (!writer.Stop(untilTicks) | !readers.Stop(untilTicks))
+        {
+            return false;
+        }
+
+        Files.Close();
+        return true;
+    }
+
+    // Short reads at the end of the file are normal: FASTER reads to the next sector.
+    private unsafe uint Read(int segment, long at, IntPtr target, int length)
+    {
+        SafeFileHandle file = Files.Open(segment);
+        int got = 0;
+        while (got < length)
+        {
+            int read = RandomAccess.Read(file, new Span<byte>((byte*)target + got, length - got), at + got);
+            if (read == 0)
+            {
+                break;
+            }
+
+            got += read;
+        }
+
+        Hide(segment, at, target, got);
+        return (uint)got;
+    }
+
+    private unsafe void Hide(int segment, long at, IntPtr target, int length)
+    {
+        Span<byte> bytes = new((void*)target, length);
+        long address = ((long)segment * SegmentBytes) + at;
+        bytes[..(int)Math.Clamp(Visible.Begin - address, 0, bytes.Length)].Clear();
+        bytes[(int)Math.Clamp(Visible.End - address, 0, bytes.Length)..].Clear();
+    }
+}

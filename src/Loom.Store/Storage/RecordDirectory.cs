@@ -1,0 +1,243 @@
+using Loom.Raft;
+using Loom.Raft.Platform;
+using Loom.Store.Diagnostics;
+using Loom.Store.Mvcc;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Storage;
+
+/// <summary>
+/// The directory <c>records</c> of a member: <c>checkpoint-INDEX</c>, the newest two, and
+/// <c>g-GENERATION/hlog.log.N</c>, the record files that they name. What no checkpoint names is of a life that left
+/// none, and is deleted at open. Beside them, while a snapshot is installed, the next generation, and
+/// <c>installed-INDEX</c> once it is whole (S3).
+/// </summary>
+internal sealed class RecordDirectory : IRecordDirectory
+{
+    // A checkpoint of the state that is replaced: its replica waits for it as long as for any (N3).
+    private const int CheckpointMilliseconds = 60_000;
+
+    private readonly string path;
+    private readonly RecordStoreOptions options;
+    private readonly Action<Exception>? onFault;
+    private readonly ILogger log;
+    private readonly GivenUpRecords givenUp;
+    private StateOrigin whose;
+    private FasterRecordStore? current;
+    private long generation;
+
+    public RecordDirectory(string path, RecordStoreOptions options, Action<Exception>? onFault, ILogger log)
+    {
+        this.path = path;
+        this.options = options;
+        this.onFault = onFault;
+        this.log = log;
+        Files = new(path);
+        Generations = new(path);
+        givenUp = new(Files, Generations);
+    }
+
+    /// <summary>The checkpoint files.</summary>
+    internal CheckpointFiles Files { get; }
+
+    /// <summary>The record files.</summary>
+    internal RecordGenerations Generations { get; }
+
+    /// <inheritdoc/>
+    public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
+    {
+        try
+        {
+            return OpenNewest(origin, rebuild);
+        }
+        catch (Exception e) when (OpenProblem.Of(e) is { } obstacle)
+        {
+            throw new RaftException(
+                RaftErrorCode.CannotOpen,
+                $"The records in {path} cannot be opened now: {obstacle.Message}. {Given(origin)}. Mend the cause (limit of open files, permissions, memory, disk space) and start this member again",
+                WriteOutcome.NotApplied,
+                e
+            );
+        }
+    }
+
+    private static string Given(StateOrigin origin) =>
+        origin.StartOver
+            ? $"What was damaged before is kept in {GivenUpRecords.Name}; the next start begins without a state again"
+            : "This is no damage, so no state was given up for it: the next start finds what this one did";
+
+    private OpenedRecords OpenNewest(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
+    {
+        Posix.CreatePrivateDirectory(path);
+        Files.DeleteTemporaries();
+        whose = origin;
+        if (origin.StartOver)
+        {
+            givenUp.Take();
+            return OpenEmpty(keepsSpace: false);
+        }
+
+        CheckpointSearch search = new(Files, origin, log);
+        List<KeptCheckpoint> whole = search.Run();
+        List<Exception> damage = search.Damage;
+        for (int i = 0; i < whole.Count; i++)
+        {
+            KeptCheckpoint candidate = whole[i];
+            KeptCheckpoint? before = whole
+                .Skip(i + 1)
+                .FirstOrDefault(other => other.File.Generation == candidate.File.Generation);
+            if (TryRecover(candidate, before, rebuild, damage) is { } records)
+            {
+                Keep(candidate, before);
+                current = records;
+                generation = candidate.File.Generation;
+                return new OpenedRecords(records, candidate.File.Stored, before?.Name.Index ?? 0);
+            }
+        }
+
+        string what =
+            damage.Count == 0 ? $"{path} holds no checkpoint" : string.Join(" ", damage.Select(one => one.Message));
+        if (origin.LogBase > 0)
+        {
+            throw new SnapshotNeededException(origin.LogBase, what, damage.FirstOrDefault());
+        }
+
+        if (damage.Count > 0)
+        {
+            log.LogWarning(
+                StoreEvents.RecordsRebuilt,
+                "No checkpoint of the records can be used; they are rebuilt from the whole log, which is still there. {Damage}",
+                what
+            );
+        }
+
+        return OpenEmpty(keepsSpace: damage.Count == 0);
+    }
+
+    /// <inheritdoc/>
+    public IRecordInstallation BeginInstall()
+    {
+        // An installation that was complete but not put in force goes: no caller waits for it any more.
+        Files.DeleteAll(static _ => false);
+        Generations.Delete(one => one != generation);
+        long next = Generations.Last + 1;
+        CheckpointTarget target = new(Files, whose.ClusterId, whose.Member, next, isInstallation: true);
+        return new RecordInstallation(
+            this,
+            next,
+            FasterRecordStore.Open(Generations.PathOf(next), options, onFault, target),
+            target
+        );
+    }
+
+    /// <inheritdoc/>
+    public void Condemn() => Files.Condemn();
+
+    /// <summary>
+    /// Puts an installed state in the place of every checkpoint so far. Durable on return. The applier's thread.
+    /// </summary>
+    internal void Replace(long installed, FasterRecordStore records, CheckpointTarget target)
+    {
+        if (!current!.AwaitCheckpoint(Environment.TickCount64 + CheckpointMilliseconds))
+        {
+            throw new IOException(
+                $"the checkpoint of the state that is replaced is not on the disk after {CheckpointMilliseconds / 1000} s"
+            );
+        }
+
+        Files.Adopt(target.Index);
+        target.Adopted();
+        Files.DeleteAll(name => name != new CheckpointName(target.Index));
+        Files.Acquit();
+        current = records;
+        generation = installed;
+    }
+
+    /// <summary>The state that was replaced is closed: its records go, and what was given up before.</summary>
+    internal void DeleteReplaced()
+    {
+        Generations.Delete(other => other != generation);
+        givenUp.Delete();
+    }
+
+    private FasterRecordStore? TryRecover(
+        KeptCheckpoint opened,
+        KeptCheckpoint? before,
+        Func<StoredState, IRecordRebuild> rebuild,
+        List<Exception> damage
+    )
+    {
+        CheckpointFile from = opened.File;
+        CheckpointTarget target = new(Files, from.ClusterId, from.Member, from.Generation);
+        target.Found(opened, before);
+        try
+        {
+            return FasterRecordStore.Recover(
+                Generations.PathOf(from.Generation),
+                options,
+                onFault,
+                target,
+                from,
+                Files.PathOf(opened.Name),
+                rebuild(from.Stored)
+            );
+        }
+        catch (Exception e)
+            when (OpenProblem.Of(e) is null
+                && e
+                    is (
+                        IOException
+                        or FASTER.core.FasterException
+                        or LoomException { Code: LoomErrorCode.Corruption or LoomErrorCode.Failed }
+                        or RaftException { Code: RaftErrorCode.Corruption }
+                    )
+            )
+        {
+            log.LogWarning(
+                StoreEvents.RecordsDamaged,
+                "The records of the checkpoint at entry {Index} cannot be used: {Damage}",
+                from.Index,
+                e.Message
+            );
+            damage.Add(e);
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Deletes what is neither of the two. Before anything is appended: a newer checkpoint that could not be used names
+    /// bytes that will be overwritten.
+    /// </summary>
+    private void Keep(KeptCheckpoint opened, KeptCheckpoint? before)
+    {
+        Files.DeleteAll(name => name != opened.Name && name != before?.Name);
+
+        // The one before is of the same generation: an installed state is the only checkpoint when it comes into force.
+        Generations.Delete(other => other != opened.File.Generation);
+        givenUp.Delete();
+    }
+
+    // Of damaged files the space is given up: it may be the disk's blocks that are damaged.
+    private OpenedRecords OpenEmpty(bool keepsSpace)
+    {
+        long last = Generations.Last;
+        generation = last + 1;
+        Files.DeleteAll(static _ => true);
+        Files.Acquit();
+        Generations.Delete(one => one != last || !keepsSpace);
+        if (last > 0 && keepsSpace)
+        {
+            // Nothing names it any more. Its space is kept for what is applied again (S6).
+            Directory.Move(Generations.PathOf(last), Generations.PathOf(generation));
+        }
+
+        current = FasterRecordStore.Open(
+            Generations.PathOf(generation),
+            options,
+            onFault,
+            new CheckpointTarget(Files, whose.ClusterId, whose.Member, generation)
+        );
+        Posix.FlushDirectory(path);
+        return new OpenedRecords(current, null, 0);
+    }
+}

@@ -1,4 +1,0 @@
-namespace Loom.Shared;
-
-/// <summary>An option that is a text.</summary>
-internal sealed record TextOption(string Name, string Default, string Help) : OptionEntry(Name, $"\"{Default}\"", Help);

@@ -1,0 +1,116 @@
+using Loom.Raft.Model;
+using Loom.Raft.Transport;
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Bootstrap;
+
+/// <summary>Members of two versions in one cluster, without sockets (0030).</summary>
+public sealed class FeatureLevelTests
+{
+    private static readonly ProtocolRange Old = new(FeatureLevel.First, FeatureLevel.First);
+
+    private static readonly InitialMember[] Three =
+    [
+        new("east", "e", MemberRole.Voter, ["http://h1:1"]),
+        new("west", "w", MemberRole.Voter, ["http://h2:1"]),
+        new("south", "s", MemberRole.Voter, ["http://h3:1"]),
+    ];
+
+    private FormingMember east = null!,
+        west = null!,
+        south = null!;
+
+    [SetUp]
+    public void Form()
+    {
+        (east, west, south) = (new("east", 1, Three), new("west", 2, Three), new("south", 3, Three));
+        FormingMember.Meet(east, west, south);
+        west.IsAllUp = true;
+    }
+
+    [Test]
+    public void The_level_rises_when_the_last_member_can_follow()
+    {
+        Greet(south, Old);
+        Assert.That(west.Formation.OlderMembers.Single().Advice, Does.StartWith("south speaks version 5"));
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+        Greet(south, Old with { Newest = FeatureLevel.MemberChanges });
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.MemberChanges));
+        Greet(south, ProtocolRange.Own);
+        Assert.That(west.Formation.OlderMembers, Is.Empty);
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
+        west.IsAllUp = false;
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First), "it may come back older");
+    }
+
+    [Test]
+    public void An_older_member_that_is_away_holds_up_nothing_but_the_level()
+    {
+        Greet(south, Old);
+        west.IsAllUp = false;
+        Assert.That(west.Formation.OlderMembers, Is.Empty);
+        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
+    }
+
+    [Test]
+    public void What_a_newcomer_speaks_is_known_before_it_is_a_member()
+    {
+        west.IsAllUp = false;
+        PeerHello newcomer = south.Formation.Hello(west.Id, LaneKind.Control) with
+        {
+            From = InitialConfiguration.RejoinIdOf("t", "south", 78),
+            Incarnation = 78,
+            ConfigurationIndex = -1,
+            Speaks = Old,
+        };
+        Assert.That(west.Formation.Judge(newcomer, out _).Verdict, Is.EqualTo(HelloVerdict.Accepted));
+        Assert.That(west.Formation.VersionWith(newcomer.From), Is.EqualTo(FeatureLevel.First));
+    }
+
+    [Test]
+    public void An_older_member_is_told_what_it_lacks_and_gets_nothing_that_it_cannot_read()
+    {
+        west.Adopt(1, west.Formation.Improved()!);
+        HelloAnswer answer = Greet(south, Old);
+        Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.TooOld));
+        Assert.That(answer.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 5"));
+        Assert.That(answer.Self.Current, Is.Null);
+    }
+
+    /// <summary>The follower let the older member in before it knew of the new level, and may lead next.</summary>
+    [Test]
+    public void An_older_member_loses_its_connection_with_a_follower_that_learns_of_a_new_level()
+    {
+        Assert.That(Greet(south, Old).Verdict, Is.EqualTo(HelloVerdict.Accepted));
+        Configuration raised = west.Formed! with { FeatureLevel = FeatureLevel.Newest };
+        Assert.That(
+            west.Formation.Adopt([.. west.Configurations, new ConfigurationAt(1, raised)], commit: 0),
+            Is.EqualTo(new[] { south.Id })
+        );
+    }
+
+    [Test]
+    public void A_configuration_of_the_first_level_has_the_old_bytes()
+    {
+        Configuration first = west.Formed!;
+        Assert.That(ConfigurationCodec.Encode(first)[0], Is.EqualTo(1));
+        byte[] raised = ConfigurationCodec.Encode(first with { FeatureLevel = FeatureLevel.Newest });
+        Assert.That(raised[0], Is.EqualTo(2));
+        Assert.That(ConfigurationCodec.Decode(raised).FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
+        raised[1] = FeatureLevel.Newest + 1;
+        Assert.That(
+            () => ConfigurationCodec.Decode(raised),
+            Throws.InstanceOf<InvalidDataException>().With.Message.Contains("install a newer version")
+        );
+    }
+
+    [TestCase(5, 6, 6)]
+    [TestCase(5, 5, 5)]
+    [TestCase(6, 99, FeatureLevel.Newest)]
+    [TestCase(FeatureLevel.Newest + 1, 99, 0)]
+    public void Two_members_speak_the_smaller_of_their_newest_versions(int least, int newest, int common) =>
+        Assert.That(ProtocolRange.Own.With(new ProtocolRange(least, newest)), Is.EqualTo(common));
+
+    private HelloAnswer Greet(FormingMember member, ProtocolRange speaks) =>
+        west.Formation.Judge(member.Formation.Hello(west.Id, LaneKind.Control) with { Speaks = speaks }, out _);
+}
