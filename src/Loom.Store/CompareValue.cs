@@ -1,6 +1,7 @@
 #pragma warning disable CS0660, CS0661
 
 using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -22,6 +23,12 @@ public readonly struct CompareValue
     /// <summary>Not equal (and the key exists).</summary>
     public static Compare operator !=(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareResult.NotEqual, right);
+
+    /// <summary>Equal to a text in UTF-8.</summary>
+    public static Compare operator ==(CompareValue left, string right) => left == Bytes.Strict.GetBytes(right);
+
+    /// <summary>Not equal to a text in UTF-8 (and the key exists).</summary>
+    public static Compare operator !=(CompareValue left, string right) => left != Bytes.Strict.GetBytes(right);
 
     /// <summary>Less.</summary>
     public static Compare operator <(CompareValue left, ReadOnlyMemory<byte> right) =>

@@ -3,7 +3,7 @@ using System.Text;
 namespace Loom.Store;
 
 /// <summary>
-/// Conditions of transactions, for <c>using static Loom.Store.Conditions;</c>: <c>t => t.When(Version(key) == 3)</c>.
+/// Conditions of transactions: <c>t => t.When(Conditions.ModRevision(key) == pair.ModRevision)</c>.
 /// A key that does not exist has version, revisions and lease 0; it fails every condition on its value.
 /// </summary>
 public static class Conditions
@@ -32,6 +32,9 @@ public static class Conditions
 
     /// <summary>The mod revision of a key (UTF-8).</summary>
     public static CompareNumber ModRevision(string key) => ModRevision(Encoding.UTF8.GetBytes(key));
+
+    /// <summary>The lease of a key (UTF-8).</summary>
+    public static CompareNumber Lease(string key) => Lease(Encoding.UTF8.GetBytes(key));
 
     /// <summary>The value of a key (UTF-8).</summary>
     public static CompareValue Value(string key) => Value(Encoding.UTF8.GetBytes(key));

@@ -119,7 +119,7 @@ internal sealed class LoomStoreTests
             async () => await store.PutAsync(new PutOperation(A, A) { IgnoreLease = true, Lease = 1 }),
             Refused(LoomErrorCode.LeaseProvided)
         );
-        Assert.That(async () => await store.DeleteAsync(KeyRange.Single(default)), Refused(LoomErrorCode.EmptyKey));
+        Assert.That(async () => await store.DeleteAsync(KeyRange.Single("")), Refused(LoomErrorCode.EmptyKey));
         Assert.That(
             async () => await store.TransactAsync(t => t.Put(A, A).Put(A, B)),
             Refused(LoomErrorCode.DuplicateKey)

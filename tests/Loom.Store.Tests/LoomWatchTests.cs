@@ -113,7 +113,7 @@ internal sealed class LoomWatchTests
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.InvalidRequest)
         );
         Assert.That(
-            () => store.WatchAsync(KeyRange.Single(default)),
+            () => store.WatchAsync(KeyRange.Single("")),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.EmptyKey)
         );
         Assert.That(

@@ -18,6 +18,12 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     /// <summary>One key.</summary>
     public static KeyRange Single(ReadOnlyMemory<byte> key) => new(key, default);
 
+    /// <summary>One key, in UTF-8.</summary>
+    public static KeyRange Single(string key) => Single(Bytes.Strict.GetBytes(key));
+
+    /// <summary>All keys ≥ <paramref name="start"/> in UTF-8.</summary>
+    public static KeyRange From(string start) => From(Bytes.Strict.GetBytes(start));
+
     /// <summary>All keys ≥ <paramref name="start"/>.</summary>
     public static KeyRange From(ReadOnlyMemory<byte> start) => new(start, Zero);
 

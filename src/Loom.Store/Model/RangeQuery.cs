@@ -44,4 +44,7 @@ public sealed record RangeQuery(KeyRange Range)
     /// <summary>One of the four filters by revision is set.</summary>
     internal bool IsFiltered =>
         (MinModRevision.Number | MaxModRevision.Number | MinCreateRevision.Number | MaxCreateRevision.Number) != 0;
+
+    /// <summary>A range is a query without options.</summary>
+    public static implicit operator RangeQuery(KeyRange range) => new(range);
 }

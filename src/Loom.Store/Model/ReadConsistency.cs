@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Store;
 
-/// <summary>How fresh a read must be.</summary>
+/// <summary>How fresh a read must be. The default value is <see cref="Linearizable"/>.</summary>
 public readonly record struct ReadConsistency
 {
     private ReadConsistency(byte mode, Revision revision)
@@ -13,7 +13,12 @@ public readonly record struct ReadConsistency
 
     // Written as JSON with the rest: read back without it, a linearizable read would be a local one.
     [JsonInclude]
-    internal byte Mode { get; private init; }
+    internal byte Mode
+    {
+        // The zeros of default must mean linearizable: GetAsync(key, default) binds to this type, not to a token.
+        get => (byte)(field ^ 2);
+        private init => field = (byte)(value ^ 2);
+    }
 
     /// <summary>For AtLeast: the revision that must have been applied here; else 0.</summary>
     [JsonInclude]

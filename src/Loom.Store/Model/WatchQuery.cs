@@ -28,4 +28,7 @@ public sealed record WatchQuery(KeyRange Range)
     /// to where that is known.
     /// </summary>
     public bool Progress { get; init; }
+
+    /// <summary>A range is a query without options.</summary>
+    public static implicit operator WatchQuery(KeyRange range) => new(range);
 }

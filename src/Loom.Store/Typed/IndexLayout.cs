@@ -37,7 +37,7 @@ internal sealed record IndexLayout<TValue>(string Name, string Prefix, bool IsUn
     /// </summary>
     public Operation Delete(string entry, string id)
     {
-        DeleteOperation delete = new(KeyText.Single(entry));
+        DeleteOperation delete = new(KeyRange.Single(entry));
         return IsUnique
             ? new NestedOperation(new Transaction([Value(delete.Range) == KeyText.Bytes(id)], [delete], []))
             : delete;

@@ -5,8 +5,7 @@ namespace Loom.Store.Typed;
 /// <summary>Keys as text and as bytes.</summary>
 internal static class KeyText
 {
-    /// <summary>Throws at half a surrogate pair. A replacement character would make two keys into one.</summary>
-    public static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    public static UTF8Encoding Strict => Model.Bytes.Strict;
 
     public static byte[] Bytes(string key)
     {
@@ -15,8 +14,6 @@ internal static class KeyText
     }
 
     public static string Of(ReadOnlyMemory<byte> key) => Encoding.UTF8.GetString(key.Span);
-
-    public static KeyRange Single(string key) => KeyRange.Single(Bytes(key));
 
     public static KeyRange Prefix(string prefix) => KeyRange.Prefix(Bytes(prefix));
 

@@ -2,7 +2,7 @@ using Loom.Store.Typed;
 
 namespace Loom.Store;
 
-// Writes of one record. Those inside a larger transaction are in TypedTransactionExtensions.
+// Writes of one record. Those inside a larger transaction are in LoomStoreExtensions.
 public sealed partial class LoomMap<TKey, TValue>
 {
     /// <summary>
@@ -14,7 +14,16 @@ public sealed partial class LoomMap<TKey, TValue>
     /// key used up <see cref="LoomMapOptions.Patience"/>. Nothing was applied in these cases.
     /// </exception>
     public ValueTask<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), cancellationToken);
+        writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), lease: 0, cancellationToken);
+
+    /// <summary>Puts a record that is deleted when a lease ends, together with its index entries and chunks.</summary>
+    /// <inheritdoc cref="PutAsync(TKey, TValue, CancellationToken)"/>
+    public ValueTask<Revision> PutAsync(
+        TKey key,
+        TValue value,
+        long lease,
+        CancellationToken cancellationToken = default
+    ) => writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), lease, cancellationToken);
 
     /// <summary>
     /// Puts a record that is deleted after a time, together with its index entries and chunks; returns its revision.

@@ -96,9 +96,23 @@ public sealed partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = Store.Get(Layout.KeyOf(id));
-        TValue? value = Layout.ReadNewest(Source.Reader, id, ref pair);
-        return pair is null ? null : new(key, value!, pair.ModRevision);
+        return RecordOf(key, id, Store.Get(Layout.KeyOf(id)));
+    }
+
+    /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
+    /// <inheritdoc cref="Get"/>
+    public ValueTask<TValue?> GetAsync(TKey key, CancellationToken cancellationToken = default) =>
+        GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
+
+    /// <summary>Reads a record with its revision, linearizable. Returns null if the key is missing.</summary>
+    /// <inheritdoc cref="Get"/>
+    public async ValueTask<LoomRecord<TKey, TValue>?> GetRecordAsync(
+        TKey key,
+        CancellationToken cancellationToken = default
+    )
+    {
+        string id = Layout.IdOf(key);
+        return RecordOf(key, id, await Store.GetAsync(Layout.KeyOf(id), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>
@@ -140,6 +154,12 @@ public sealed partial class LoomMap<
     {
         KeyFormat keys = new(typeof(TKey));
         return new MapLayout<TKey, TValue>(name, keys, keys.Read<TKey>, serializer, options);
+    }
+
+    private LoomRecord<TKey, TValue>? RecordOf(TKey key, string id, KeyValue? pair)
+    {
+        TValue? value = Layout.ReadNewest(Source.Reader, id, ref pair);
+        return pair is null ? null : new(key, value!, pair.ModRevision);
     }
 
     private TValue ReadWatched(KeyValue pair, long revision)

@@ -18,7 +18,7 @@ public static class LoomSerializer
     /// <summary>
     /// System.Text.Json with public fields and the names of enums. It also sets properties whose setter is private or
     /// missing. Constructor parameters without a default are required. A <c>byte[]</c> or
-    /// <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. Calls that name no serializer use this one.
+    /// <c>ReadOnlyMemory&lt;byte&gt;</c> is stored as it is. Maps and jobs that name no serializer use this one.
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>() =>

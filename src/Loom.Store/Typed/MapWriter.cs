@@ -5,10 +5,10 @@ namespace Loom.Store.Typed;
 /// <summary>The writes of a map that are a transaction of their own.</summary>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
-    public ValueTask<Revision> PutAsync(string id, TValue value, byte[] bytes, CancellationToken ct) =>
+    public ValueTask<Revision> PutAsync(string id, TValue value, byte[] bytes, long lease, CancellationToken ct) =>
         map.NeedsChunks(bytes)
-            ? writer.Order.SendAloneAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, 0, ct), ct)
-            : writer.Order.SendAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, 0, ct), ct);
+            ? writer.Order.SendAloneAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, lease, ct), ct)
+            : writer.Order.SendAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, lease, ct), ct);
 
     public async ValueTask<Revision> PutAsync(
         string id,

@@ -53,10 +53,26 @@ internal static class PlainRecords
         return pair is null ? default : serializer.Read(key, pair.Value);
     }
 
-    public static ValueTask<Revision> PutAsync(Writer writer, string key, byte[] value, CancellationToken ct)
+    public static async ValueTask<LoomRecord<string, T>?> GetRecordAsync<T>(
+        ILoomStore store,
+        string key,
+        ILoomSerializer<T> serializer,
+        CancellationToken ct
+    ) =>
+        await store.GetAsync(key, ct).ConfigureAwait(false) is { } pair
+            ? new(key, serializer.Read(key, pair.Value), pair.ModRevision)
+            : null;
+
+    public static ValueTask<Revision> PutAsync(
+        Writer writer,
+        string key,
+        byte[] value,
+        long lease,
+        CancellationToken ct
+    )
     {
         byte[] bytes = KeyText.Bytes(key);
-        return writer.Order.SendAsync(key, () => writer.PutAsync(bytes, value, 0, ct), ct);
+        return writer.Order.SendAsync(key, () => writer.PutAsync(bytes, value, lease, ct), ct);
     }
 
     public static async ValueTask<Revision> PutAsync(
@@ -80,13 +96,17 @@ internal static class PlainRecords
             .ConfigureAwait(false);
     }
 
-    /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
     public static async ValueTask<bool> DeleteAsync(Writer writer, string key, CancellationToken ct)
     {
-        Transaction delete = new([Exists(KeyText.Bytes(key))], [new DeleteOperation(KeyText.Single(key))], []);
-        return (
-            await writer.Order.SendAsync(key, () => writer.TransactAsync(delete, ct), ct).ConfigureAwait(false)
-        ).Succeeded;
+        byte[] bytes = KeyText.Bytes(key);
+        return await writer.Order.SendAsync(key, () => DeleteAsync(writer, bytes, ct), ct).ConfigureAwait(false);
+    }
+
+    /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
+    public static async ValueTask<bool> DeleteAsync(Writer writer, ReadOnlyMemory<byte> key, CancellationToken ct)
+    {
+        Transaction delete = new([Exists(key)], [new DeleteOperation(KeyRange.Single(key))], []);
+        return (await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
     }
 
     public static async ValueTask<T?> UpdateAsync<T>(

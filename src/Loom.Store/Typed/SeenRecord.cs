@@ -137,7 +137,7 @@ internal sealed class SeenRecord<TKey, TValue>
         }
         else if (reader.Get(KeyText.Bytes(entry)) is { } present && KeyText.Of(present.Value) == id)
         {
-            operations.Add(new DeleteOperation(KeyText.Single(entry)));
+            operations.Add(new DeleteOperation(KeyRange.Single(entry)));
         }
     }
 }

@@ -193,7 +193,7 @@ internal sealed class LoomMapTests
         }
 
         await using IAsyncEnumerator<LoomChange<string, int>> plain = store
-            .WatchAsync<int>("plain/", put, limit.Token)
+            .WatchAsync<int>(KeyRange.Prefix("plain/"), put, limit.Token)
             .GetAsyncEnumerator();
         await plain.MoveNextAsync();
         Assert.That((plain.Current.Key, plain.Current.Value), Is.EqualTo(("plain/a", 5)));

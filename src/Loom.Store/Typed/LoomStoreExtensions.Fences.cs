@@ -5,31 +5,55 @@ using Loom.Store.Typed;
 
 namespace Loom.Store;
 
-/// <summary>
-/// The writes of <see cref="TypedStoreExtensions"/> under a fence. Once the lock is lost, each throws
-/// <see cref="FenceLostException"/> and changes nothing. For a map, see <see cref="LoomMap{TKey, TValue}.Under"/>.
-/// </summary>
-public static class TypedFenceExtensions
+// The same writes under a fence.
+public static partial class LoomStoreExtensions
 {
-    /// <inheritdoc cref="TypedStoreExtensions.PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<Revision> PutAsync<T>(
         this FencedStore store,
         string key,
         T value,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json<T>().Write(value), cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of<T>().Write(value), lease: 0, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
     public static ValueTask<Revision> PutAsync<T>(
         this FencedStore store,
         string key,
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), cancellationToken);
+    ) =>
+        PlainRecords.PutAsync(
+            Writer.Of(store),
+            key,
+            LoomSerializer.Json(type).Write(value),
+            lease: 0,
+            cancellationToken
+        );
 
-    /// <inheritdoc cref="TypedStoreExtensions.PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, long, CancellationToken)"/>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<Revision> PutAsync<T>(
+        this FencedStore store,
+        string key,
+        T value,
+        long lease,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of<T>().Write(value), lease, cancellationToken);
+
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, long, CancellationToken)"/>
+    public static ValueTask<Revision> PutAsync<T>(
+        this FencedStore store,
+        string key,
+        T value,
+        long lease,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), lease, cancellationToken);
+
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<Revision> PutAsync<T>(
         this FencedStore store,
@@ -37,16 +61,9 @@ public static class TypedFenceExtensions
         T value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            LoomSerializer.Json<T>().Write(value),
-            timeToLive,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of<T>().Write(value), timeToLive, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
     public static ValueTask<Revision> PutAsync<T>(
         this FencedStore store,
         string key,
@@ -63,16 +80,16 @@ public static class TypedFenceExtensions
             cancellationToken
         );
 
-    /// <inheritdoc cref="TypedStoreExtensions.UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
+    /// <inheritdoc cref="UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<T?> UpdateAsync<T>(
         this FencedStore store,
         string key,
         Func<T?, T?> update,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json<T>(), cancellationToken);
+    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, PlainValues.Of<T>(), cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
+    /// <inheritdoc cref="UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
     public static ValueTask<T?> UpdateAsync<T>(
         this FencedStore store,
         string key,
@@ -81,7 +98,7 @@ public static class TypedFenceExtensions
         CancellationToken cancellationToken = default
     ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json(type), cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.AddAsync"/>
+    /// <inheritdoc cref="AddAsync(ILoomStore, string, long, CancellationToken)"/>
     public static ValueTask<long> AddAsync(
         this FencedStore store,
         string key,
@@ -89,21 +106,21 @@ public static class TypedFenceExtensions
         CancellationToken cancellationToken = default
     ) => PlainRecords.AddAsync(Writer.Of(store), key, amount, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.DeleteAsync"/>
+    /// <inheritdoc cref="DeleteAsync(ILoomStore, string, CancellationToken)"/>
     public static ValueTask<bool> DeleteAsync(
         this FencedStore store,
         string key,
         CancellationToken cancellationToken = default
     ) => PlainRecords.DeleteAsync(Writer.Of(store), key, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
     public static ValueTask<TransactionResult> CommitAsync(
         this FencedStore store,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
     ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
     [OverloadResolutionPriority(1)]
     public static ValueTask<TransactionResult> CommitAsync(
         this FencedStore store,
@@ -111,7 +128,7 @@ public static class TypedFenceExtensions
         CancellationToken cancellationToken = default
     ) => CommitLoop.RunAsync(Writer.Of(store), build, cancellationToken);
 
-    /// <inheritdoc cref="TypedStoreExtensions.CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
+    /// <inheritdoc cref="CommitAsync(ILoomStore, Action{TransactionBuilder}, CancellationToken)"/>
     public static ValueTask<TransactionResult> CommitAsync(
         this FencedStore store,
         Func<TransactionBuilder, ValueTask> build,

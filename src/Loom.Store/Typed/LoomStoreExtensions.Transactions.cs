@@ -5,22 +5,15 @@ using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
 namespace Loom.Store;
 
-/// <summary>
-/// Typed reads and writes in a transaction. Each write counts as one operation. Values are not split into chunks here.
-/// </summary>
-/// <remarks>
-/// Reads need <c>CommitAsync</c>, <c>CompleteAsync</c> or <c>HeartbeatAsync</c>, and throw
-/// <see cref="InvalidOperationException"/> elsewhere. So do an update, and a put or delete on a map with indexes: they
-/// read the old value. The store and the fence of the transaction count, not those of the map.
-/// </remarks>
-public static partial class TypedTransactionExtensions
+// The same writes in a transaction.
+public static partial class LoomStoreExtensions
 {
-    /// <summary>Puts a value as JSON, with a lease or without (0).</summary>
+    /// <summary>Puts a value, with a lease or without (0).</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static TransactionBuilder Put<T>(this TransactionBuilder builder, string key, T value, long lease = 0) =>
-        Checked(builder).Put(KeyText.Bytes(key), LoomSerializer.Json<T>().Write(value), lease);
+        Checked(builder).Put(KeyText.Bytes(key), PlainValues.Of<T>().Write(value), lease);
 
-    /// <summary>Puts a value as JSON, with a lease or without (0), in a trimmed or native program.</summary>
+    /// <summary>Puts a value, with a lease or without (0), in a trimmed or native program.</summary>
     public static TransactionBuilder Put<T>(
         this TransactionBuilder builder,
         string key,
@@ -31,14 +24,14 @@ public static partial class TypedTransactionExtensions
 
     /// <summary>Deletes a key.</summary>
     public static TransactionBuilder Delete(this TransactionBuilder builder, string key) =>
-        Checked(builder).Delete(KeyText.Single(key));
+        Checked(builder).Delete(KeyRange.Single(key));
 
-    /// <summary>Changes a JSON value as <c>UpdateAsync</c> does. The function runs during this call.</summary>
+    /// <summary>Changes a value as <c>UpdateAsync</c> does. The function runs during this call.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static TransactionBuilder Update<T>(this TransactionBuilder builder, string key, Func<T?, T?> update) =>
-        Update(builder, key, update, LoomSerializer.Json<T>());
+        Update(builder, key, update, PlainValues.Of<T>());
 
-    /// <summary>Changes a JSON value as <c>UpdateAsync</c> does, in a trimmed or native program.</summary>
+    /// <summary>Changes a value as <c>UpdateAsync</c> does, in a trimmed or native program.</summary>
     public static TransactionBuilder Update<T>(
         this TransactionBuilder builder,
         string key,
@@ -175,10 +168,4 @@ public static partial class TypedTransactionExtensions
                 "Write it with LoomMap.PutAsync, which splits it into chunks."
             )
             : plan.Whole(map.KeyOf(id), map.ChunksOf(id));
-
-    private static TransactionBuilder Checked(TransactionBuilder builder)
-    {
-        ArgumentNullException.ThrowIfNull(builder);
-        return builder;
-    }
 }

@@ -6,15 +6,15 @@ using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 namespace Loom.Store;
 
 // Reads through the transaction. They are asynchronous so that a store need not be a replica.
-public static partial class TypedTransactionExtensions
+public static partial class LoomStoreExtensions
 {
     /// <summary>
-    /// Reads a JSON value now; the default of the type if the key is absent. The commit holds only if the key is
+    /// Reads a value now; the default of the type if the key is absent. The commit holds only if the key is
     /// unchanged. Errors are those of <see cref="TransactionBuilder.GetAsync"/>, and UnreadableRecord.
     /// </summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<T?> GetAsync<T>(this TransactionBuilder builder, string key) =>
-        Get(builder, key, LoomSerializer.Json<T>());
+        Get(builder, key, PlainValues.Of<T>());
 
     /// <inheritdoc cref="GetAsync{T}(TransactionBuilder, string)"/>
     public static ValueTask<T?> GetAsync<T>(this TransactionBuilder builder, string key, JsonTypeInfo<T> type) =>

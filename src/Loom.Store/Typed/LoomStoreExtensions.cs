@@ -6,16 +6,22 @@ using Loom.Store.Typed;
 namespace Loom.Store;
 
 /// <summary>
-/// String keys and typed values on a store. A key is its UTF-8 bytes, and a value is its JSON and nothing else, so every
-/// client can read both. Durability, visibility and errors are those of <see cref="ILoomStore"/>.
+/// The short calls of a store, a <see cref="FencedStore"/> and a transaction: string keys, text, bytes and typed values.
+/// Durability, visibility and errors are those of <see cref="ILoomStore"/>.
 /// </summary>
 /// <remarks>
-/// Each call has an overload with a <see cref="JsonTypeInfo{T}"/> for trimmed and native programs. The others use
-/// <see cref="LoomSerializer.Json{T}()"/>. Do not write the keys of a <see cref="LoomMap{TKey, TValue}"/> with them.
+/// <para>A key is its UTF-8 bytes. Text and bytes are stored as they are. Any other value is its JSON
+/// (<see cref="LoomSerializer.Json{T}()"/>), so every client can read it. Trimmed and native programs use the overloads
+/// with a <see cref="JsonTypeInfo{T}"/>. Do not write the keys of a <see cref="LoomMap{TKey, TValue}"/> with these calls.</para>
+/// <para>Under a fence, each write throws <see cref="FenceLostException"/> and changes nothing once the lock is lost.</para>
+/// <para>In a transaction, each write counts as one operation, and values are not split into chunks. Reads need
+/// <c>CommitAsync</c>, <c>CompleteAsync</c> or <c>HeartbeatAsync</c>, and throw <see cref="InvalidOperationException"/>
+/// elsewhere. So do an update, and a put or delete on a map with indexes: they read the old value. The store and the
+/// fence of the transaction count, not those of the map.</para>
 /// </remarks>
-public static partial class TypedStoreExtensions
+public static partial class LoomStoreExtensions
 {
-    /// <summary>Puts a value as JSON; returns its revision. The key stays until it is deleted.</summary>
+    /// <summary>Puts a value; returns its revision. The key stays until it is deleted.</summary>
     /// <exception cref="LoomException">
     /// RequestTooLarge: a <see cref="LoomMap{TKey, TValue}"/> takes larger values, in chunks.
     /// </exception>
@@ -25,7 +31,7 @@ public static partial class TypedStoreExtensions
         string key,
         T value,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json<T>().Write(value), cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of<T>().Write(value), lease: 0, cancellationToken);
 
     /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
     public static ValueTask<Revision> PutAsync<T>(
@@ -34,10 +40,38 @@ public static partial class TypedStoreExtensions
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), cancellationToken);
+    ) =>
+        PlainRecords.PutAsync(
+            Writer.Of(store),
+            key,
+            LoomSerializer.Json(type).Write(value),
+            lease: 0,
+            cancellationToken
+        );
+
+    /// <summary>Puts a value that is deleted when a lease ends (<see cref="ILoomStore.Leases"/>); returns its revision.</summary>
+    /// <exception cref="LoomException">LeaseNotFound. RequestTooLarge.</exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<Revision> PutAsync<T>(
+        this ILoomStore store,
+        string key,
+        T value,
+        long lease,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of<T>().Write(value), lease, cancellationToken);
+
+    /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, long, CancellationToken)"/>
+    public static ValueTask<Revision> PutAsync<T>(
+        this ILoomStore store,
+        string key,
+        T value,
+        long lease,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), lease, cancellationToken);
 
     /// <summary>
-    /// Puts a value as JSON that is deleted after a time; returns its revision. It lives at least so long from the call.
+    /// Puts a value that is deleted after a time; returns its revision. It lives at least so long from the call.
     /// It may live 2 % and 3 s longer, and longer while there is no leader.
     /// </summary>
     /// <remarks>Puts that end at about the same time share a lease. Do not revoke or renew it.</remarks>
@@ -48,14 +82,7 @@ public static partial class TypedStoreExtensions
         T value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            LoomSerializer.Json<T>().Write(value),
-            timeToLive,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of<T>().Write(value), timeToLive, cancellationToken);
 
     /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
     public static ValueTask<Revision> PutAsync<T>(
@@ -74,7 +101,7 @@ public static partial class TypedStoreExtensions
             cancellationToken
         );
 
-    /// <summary>Changes a JSON value atomically, and returns the new value. The key keeps its time to live.</summary>
+    /// <summary>Changes a value atomically, and returns the new value. The key keeps its time to live.</summary>
     /// <remarks>
     /// The function gets the value, or the default of the type if the key is missing. It returns the new value, or null
     /// to delete the key. It may run several times, so it must have no other effects. At most one of its results is
@@ -91,7 +118,7 @@ public static partial class TypedStoreExtensions
         string key,
         Func<T?, T?> update,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json<T>(), cancellationToken);
+    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, PlainValues.Of<T>(), cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
     public static ValueTask<T?> UpdateAsync<T>(
