@@ -47,7 +47,12 @@ public sealed class LoomAuth
     {
         (AuthState auth, Revision revision) = await ReadAsync(static (_, user) => user.IsRoot, cancellationToken)
             .ConfigureAwait(false);
-        return new AuthStatus(revision, auth.IsEnabled, auth.Revision);
+        return new AuthStatus
+        {
+            Revision = revision,
+            IsEnabled = auth.IsEnabled,
+            AuthRevision = auth.Revision,
+        };
     }
 
     /// <summary>
@@ -167,7 +172,12 @@ public sealed class LoomAuth
         access.ThrowIfClosed();
         AuthState auth = machine.Serving.Auth.State;
         await VerifyAsync(auth, user, password, origin, cancellationToken).ConfigureAwait(false);
-        return new AuthStatus(new Revision(machine.Revision), auth.IsEnabled, auth.Revision);
+        return new AuthStatus
+        {
+            Revision = new Revision(machine.Revision),
+            IsEnabled = auth.IsEnabled,
+            AuthRevision = auth.Revision,
+        };
     }
 
     /// <summary>Adds a user, without roles.</summary>

@@ -80,7 +80,7 @@ public sealed partial class LoomCluster
         return after.Find(id)
             ?? throw new LoomException(
                 LoomErrorCode.BadMember,
-                $"LOOM1018: The new member {id} was removed again by another call."
+                $"The new member {id} was removed again by another call."
             );
     }
 

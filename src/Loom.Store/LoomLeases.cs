@@ -135,15 +135,21 @@ public sealed class LoomLeases
             !keys || user.IsRoot || user.RangesIn(auth).MayReadAll(attached) ? 0 : LoomErrorCode.PermissionDenied
         );
         return found is { } lease
-            ? new LeaseState(
-                new Revision(at),
-                id,
-                true,
-                TimeSpan.FromSeconds(lease.RemainingSeconds(now)),
-                TimeSpan.FromSeconds(lease.GrantedSeconds),
-                keys ? [.. attached] : []
-            )
-            : new LeaseState(new Revision(at), id, false, default, default, []);
+            ? new LeaseState
+            {
+                Revision = new Revision(at),
+                Id = id,
+                Exists = true,
+                Remaining = TimeSpan.FromSeconds(lease.RemainingSeconds(now)),
+                Granted = TimeSpan.FromSeconds(lease.GrantedSeconds),
+                Keys = keys ? [.. attached] : [],
+            }
+            : new LeaseState
+            {
+                Revision = new Revision(at),
+                Id = id,
+                Exists = false,
+            };
     }
 
     /// <summary>All leases, linearizable, the one due next first.</summary>

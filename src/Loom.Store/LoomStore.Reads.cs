@@ -129,7 +129,12 @@ public sealed partial class LoomStore
                 reads.Range(this, ((RangeOperation)read).Query)
             )),
         ];
-        return new TransactionResult(reads.Pin(this, new Revision(Replica.Machine.Revision)), true, results);
+        return new TransactionResult
+        {
+            Revision = reads.Pin(this, new Revision(Replica.Machine.Revision)),
+            Succeeded = true,
+            Results = results,
+        };
     }
 
     /// <summary>

@@ -27,7 +27,7 @@ public sealed partial class LoomStore
         TransactionReads.ThrowIfInside(this);
         ProposalResult answer = await Access.ProposeAsync(new PutCommand(put), cancellationToken).ConfigureAwait(false);
         return answer.Result as PutResult
-            ?? new PutResult(new Revision(answer.Outcome.Revision), null, Deduplicated: true);
+            ?? new PutResult { Revision = new Revision(answer.Outcome.Revision), Deduplicated = true };
     }
 
     /// <inheritdoc/>
@@ -42,7 +42,12 @@ public sealed partial class LoomStore
             .ProposeAsync(new DeleteCommand(delete), cancellationToken)
             .ConfigureAwait(false);
         return answer.Result as DeleteResult
-            ?? new DeleteResult(new Revision(answer.Outcome.Revision), answer.Outcome.Extra, [], Deduplicated: true);
+            ?? new DeleteResult
+            {
+                Revision = new Revision(answer.Outcome.Revision),
+                Deleted = answer.Outcome.Extra,
+                Deduplicated = true,
+            };
     }
 
     /// <inheritdoc/>
@@ -84,12 +89,12 @@ public sealed partial class LoomStore
             .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
             .ConfigureAwait(false);
         return answer.Result as TransactionResult
-            ?? new TransactionResult(
-                new Revision(answer.Outcome.Revision),
-                answer.Outcome.Branch == 1,
-                [],
-                Deduplicated: true
-            );
+            ?? new TransactionResult
+            {
+                Revision = new Revision(answer.Outcome.Revision),
+                Succeeded = answer.Outcome.Branch == 1,
+                Deduplicated = true,
+            };
     }
 
     /// <inheritdoc/>

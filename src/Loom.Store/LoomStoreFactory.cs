@@ -43,7 +43,7 @@ internal static class LoomStoreFactory
         {
             throw new LoomException(
                 LoomErrorCode.CannotOpen,
-                "LOOM1019: the options cannot be used. Nothing was opened. " + string.Join(" ", faults)
+                "the options cannot be used. Nothing was opened. " + string.Join(" ", faults)
             );
         }
 
@@ -109,7 +109,7 @@ internal static class LoomStoreFactory
             {
                 throw new LoomException(
                     LoomErrorCode.CannotOpen,
-                    "LOOM1019: " + DirectoryTrouble.Describe(copy.DataDirectory, cause),
+                    DirectoryTrouble.Describe(copy.DataDirectory, cause),
                     WriteOutcome.NotApplied,
                     exception
                 );
@@ -145,7 +145,7 @@ internal static class LoomStoreFactory
         }
         catch (TlsFileException exception)
         {
-            throw new LoomException(LoomErrorCode.CannotOpen, $"LOOM1019: {exception.Message}; {exception.Fix}.");
+            throw new LoomException(LoomErrorCode.CannotOpen, $"{exception.Message}; {exception.Fix}.");
         }
     }
 

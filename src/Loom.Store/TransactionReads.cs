@@ -149,12 +149,13 @@ internal sealed class TransactionReads(ILoomStore store)
             query.CountOnly ? []
             : more ? [.. pairs.Take((int)query.Limit)]
             : pairs;
-        return new RangeResult(
-            new Revision(revision),
-            query.KeysOnly ? [.. pairs.Select(pair => pair with { Value = default })] : pairs,
-            more,
-            count
-        );
+        return new RangeResult
+        {
+            Revision = new Revision(revision),
+            Pairs = query.KeysOnly ? [.. pairs.Select(pair => pair with { Value = default })] : pairs,
+            More = more,
+            Count = count,
+        };
     }
 
     private bool IsOn(ILoomStore other) =>

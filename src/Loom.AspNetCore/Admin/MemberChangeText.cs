@@ -59,5 +59,5 @@ internal static class MemberChangeText
     }
 
     private static RpcException Wrong(string why) =>
-        EtcdError.From(new LoomException(LoomErrorCode.InvalidRequest, $"LOOM1001: {why}. Nothing was changed."));
+        EtcdError.From(new LoomException(LoomErrorCode.InvalidRequest, $"{why}. Nothing was changed."));
 }

@@ -42,12 +42,7 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         catch (ObjectDisposedException closed) when (closed.ObjectName == nameof(LoomStore))
         {
             // A few calls read through the node's own store, and not through a caller's view.
-            throw Refuse(
-                context,
-                call,
-                new LoomException(LoomErrorCode.Stopped, "LOOM1010: The store is closed."),
-                span
-            );
+            throw Refuse(context, call, new LoomException(LoomErrorCode.Stopped, "The store is closed."), span);
         }
         catch (Exception exception)
         {

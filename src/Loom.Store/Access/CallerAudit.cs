@@ -26,7 +26,7 @@ internal static class CallerAudit
         AuditFeed feed = access.Replica.Machine.Audit
             ?? throw new LoomException(
                 LoomErrorCode.InvalidRequest,
-                "LOOM1001: This member keeps no audit feed. Start it with --audit-retention-bytes (LoomOptions.AuditRetentionBytes). It records changes from then on."
+                "This member keeps no audit feed. Start it with --audit-retention-bytes (LoomOptions.AuditRetentionBytes). It records changes from then on."
             );
         AuditReader reader = new(feed, query);
 
@@ -97,7 +97,7 @@ internal static class CallerAudit
         {
             throw new LoomException(
                 LoomErrorCode.Failed,
-                $"LOOM1011: This member has failed: {failure.TrimEnd('.')}. Go on from the last cursor on another member."
+                $"This member has failed: {failure.TrimEnd('.')}. Go on from the last cursor on another member."
             );
         }
     }

@@ -31,7 +31,7 @@ internal sealed class AuditReader
             (ulong whose, AuditPosition at) = AuditPosition.Parse(cursor)
                 ?? throw new LoomException(
                     LoomErrorCode.InvalidRequest,
-                    "LOOM1001: The cursor is not valid. Pass the cursor of a record of the audit feed, unchanged."
+                    "The cursor is not valid. Pass the cursor of a record of the audit feed, unchanged."
                 );
             if (whose == cluster)
             {
@@ -146,7 +146,7 @@ internal sealed class AuditReader
         {
             throw new LoomException(
                 LoomErrorCode.Failed,
-                $"LOOM1011: The audit feed cannot be read here: {fault.Message} Try again, or ask another member."
+                $"The audit feed cannot be read here: {fault.Message} Try again, or ask another member."
             );
         }
     }

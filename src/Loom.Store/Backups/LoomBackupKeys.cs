@@ -158,5 +158,5 @@ public sealed class LoomBackupKeys
     }
 
     private static LoomException Unusable(string path, string what, string fix) =>
-        new(LoomErrorCode.CannotOpen, $"LOOM1019: The key file {path} {what}. Nothing was changed. {fix}.");
+        new(LoomErrorCode.CannotOpen, $"The key file {path} {what}. Nothing was changed. {fix}.");
 }

@@ -57,7 +57,16 @@ internal sealed class ClusterEvents : IDisposable
     public void Dispose() => answering.Dispose();
 
     private static LoomEvent Show(KeptEvent kept, string member, string datacenter) =>
-        new(kept.Time, member, datacenter, kept.Level, kept.Id.Id, kept.Id.Name ?? "", kept.Text);
+        new()
+        {
+            Time = kept.Time,
+            Member = member,
+            Datacenter = datacenter,
+            Level = kept.Level,
+            Id = kept.Id.Id,
+            Name = kept.Id.Name ?? "",
+            Text = kept.Text,
+        };
 
     private byte[] Answer(ReadOnlySpan<byte> question)
     {

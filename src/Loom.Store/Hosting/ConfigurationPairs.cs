@@ -97,7 +97,7 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
     private LoomException Fault(string what) =>
         new(
             LoomErrorCode.InvalidConfiguration,
-            $"LOOM1072: {what}, so it cannot be configuration. Put text there, delete it, or keep binary values under another prefix than {options.Prefix}."
+            $"{what}, so it cannot be configuration. Put text there, delete it, or keep binary values under another prefix than {options.Prefix}."
         );
 
     private static string? TryText(ReadOnlyMemory<byte> bytes)

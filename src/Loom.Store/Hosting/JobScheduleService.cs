@@ -31,7 +31,7 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
             }
             catch (LoomException fault)
             {
-                if (pause == LongestPause || !Persistence.IsPassing(fault))
+                if (pause == LongestPause || !fault.IsTransient)
                 {
                     log.ScheduleRefused(schedule.Name, jobs.Name, fault.Message);
                 }

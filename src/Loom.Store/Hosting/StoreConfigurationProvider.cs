@@ -214,7 +214,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
             Tell(
                 new LoomException(
                     LoomErrorCode.InvalidConfiguration,
-                    $"LOOM1072: what listens for changes of the configuration threw {cause.GetType().Name}: {cause.Message} The configuration itself is taken over, and followed on.",
+                    $"what listens for changes of the configuration threw {cause.GetType().Name}: {cause.Message} The configuration itself is taken over, and followed on.",
                     inner: exception
                 )
             );

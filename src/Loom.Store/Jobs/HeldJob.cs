@@ -172,7 +172,12 @@ internal sealed class HeldJob : IAsyncDisposable
         // The record of this job may be gone, and its key used again.
         return job is null || job.Record.CreatedAt != Record.CreatedAt ? throw Persistence.Unknown(null)
             : job.Record.Claim == fence.Token.Revision.Number
-                ? new(new Revision(revision), true, [], Deduplicated: true)
+                ? new()
+                {
+                    Revision = new Revision(revision),
+                    Succeeded = true,
+                    Deduplicated = true,
+                }
             : throw FenceFaults.FenceLost(fence.Token);
     }
 

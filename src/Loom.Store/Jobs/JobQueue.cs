@@ -169,7 +169,7 @@ public partial class JobQueue
     private static LoomException KeepsChanging(string what) =>
         new(
             LoomErrorCode.Overloaded,
-            $"LOOM1008: {what} changed {MaxTries} times between a read and the write. Outcome of this write: not applied. Try again."
+            $"{what} changed {MaxTries} times between a read and the write. Outcome of this write: not applied. Try again."
         );
 
     private async ValueTask<bool> ChangeAsync(string id, Func<StoredJob, Operation[]?> change, CancellationToken token)

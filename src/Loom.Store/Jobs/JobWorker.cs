@@ -128,7 +128,7 @@ public sealed class JobWorker : IAsyncDisposable
             choice = claim is null ? Math.Min(WidestChoice, choice * 2) : Math.Max(1, choice - 1);
             return claim;
         }
-        catch (LoomException fault) when (Persistence.IsPassing(fault))
+        catch (LoomException fault) when (fault.IsTransient)
         {
             Parts.View.Offer(job);
             await Task.Delay(Persistence.Pause, token).ConfigureAwait(false);

@@ -12,10 +12,6 @@ internal static class Persistence
     /// <summary>By the system's clock: a test's clock must not have to move for a retry.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    public static bool IsPassing(LoomException fault) =>
-        fault.Code is not (LoomErrorCode.Stopped or LoomErrorCode.Failed)
-        && (Retries.IsPassing(fault) || fault.Code == LoomErrorCode.StateAwaited);
-
     /// <summary>The answer, and whether an earlier try may have been applied too.</summary>
     /// <exception cref="LoomException">A lasting fault, or the last one. Its outcome is that of all tries.</exception>
     public static async ValueTask<(T Answer, bool InDoubt)> RunAsync<T>(
@@ -31,7 +27,7 @@ internal static class Persistence
             {
                 return (await write().ConfigureAwait(false), inDoubt);
             }
-            catch (LoomException fault) when (IsPassing(fault) && lease.Lives)
+            catch (LoomException fault) when (fault.IsTransient && lease.Lives)
             {
                 inDoubt |= fault.Outcome == WriteOutcome.Unknown;
                 await Task.Delay(Pause, token).ConfigureAwait(false);
@@ -47,7 +43,7 @@ internal static class Persistence
     public static OutcomeUnknownException Unknown(Exception? cause) =>
         new(
             LoomErrorCode.DeadlineExceeded,
-            "LOOM1009: A write of a job got no answer, and a second try could not tell what became of it. Outcome of this write: unknown. Read the job to learn its state.",
+            "A write of a job got no answer, and a second try could not tell what became of it. Outcome of this write: unknown. Read the job to learn its state.",
             cause
         );
 }

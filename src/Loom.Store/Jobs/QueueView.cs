@@ -109,7 +109,7 @@ internal sealed class QueueView(ILoomStore store, JobQueue queue)
             }
         }
         catch (LoomException fault)
-            when (Persistence.IsPassing(fault)
+            when (fault.IsTransient
                 || fault.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost
             )
         {

@@ -65,7 +65,7 @@ internal sealed class Scheduler(WorkerParts worker)
             await worker.Store.TransactAsync(fire, null, stop).ConfigureAwait(false);
             return null;
         }
-        catch (LoomException fault) when (Persistence.IsPassing(fault))
+        catch (LoomException fault) when (fault.IsTransient)
         {
             await Task.Delay(Persistence.Pause, stop).ConfigureAwait(false);
             return now;

@@ -10,7 +10,7 @@ internal static class FenceFaults
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1070: The lock or election was lost: the lease of {token} ended, or its key was deleted. Another client may hold it now. Outcome of this write: not applied. Stop this work and acquire again."
+                $"The lock or election was lost: the lease of {token} ended, or its key was deleted. Another client may hold it now. Outcome of this write: not applied. Stop this work and acquire again."
             ),
             token
         );
@@ -19,7 +19,7 @@ internal static class FenceFaults
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1070: the claim {token} is of epoch {token.Epoch}, and the state was taken up again from a backup since (epoch {epoch}). Outcome of this write: not applied. Stop this work; acquire again."
+                $"the claim {token} is of epoch {token.Epoch}, and the state was taken up again from a backup since (epoch {epoch}). Outcome of this write: not applied. Stop this work; acquire again."
             ),
             token
         );
@@ -29,20 +29,20 @@ internal static class FenceFaults
             LoomErrorCode.DeadlineExceeded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1009: a retry met its first application, whose answer is gone, and the claim {token} has ended since: whether its failure branch ran is not known. Outcome of this write: unknown. Read the keys to learn what happened; acquire again."
+                $"a retry met its first application, whose answer is gone, and the claim {token} has ended since: whether its failure branch ran is not known. Outcome of this write: unknown. Read the keys to learn what happened; acquire again."
             )
         );
 
     public static OutcomeUnknownException BranchUnread(FencingToken token, Exception cause) =>
         new(
             LoomErrorCode.DeadlineExceeded,
-            $"LOOM1009: The answer of this transaction was lost, and the claim {token} could not be read. Its failure branch may have run. Outcome of this write: unknown. Read the keys to learn what happened.",
+            $"The answer of this transaction was lost, and the claim {token} could not be read. Its failure branch may have run. Outcome of this write: unknown. Read the keys to learn what happened.",
             cause
         );
 
     public static LoomException ClaimLost(ReadOnlyMemory<byte> key) =>
         new(
             LoomErrorCode.ClaimLost,
-            $"LOOM1071: the claim {Encoding.UTF8.GetString(key.Span)} has gone before its turn came: its lease ended, or its key was deleted. Nothing is held. Enter again, with a lease that is renewed in time."
+            $"the claim {Encoding.UTF8.GetString(key.Span)} has gone before its turn came: its lease ended, or its key was deleted. Nothing is held. Enter again, with a lease that is renewed in time."
         );
 }

@@ -64,7 +64,9 @@ public sealed class FencedStore
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionResult result = await WriteAsync(put, cancellationToken).ConfigureAwait(false);
-        return result.Results is [PutResult answer] ? answer : new PutResult(result.Revision, null, Deduplicated: true);
+        return result.Results is [PutResult answer]
+            ? answer
+            : new PutResult { Revision = result.Revision, Deduplicated = true };
     }
 
     /// <summary>
@@ -81,7 +83,12 @@ public sealed class FencedStore
         TransactionResult result = await WriteAsync(delete, cancellationToken).ConfigureAwait(false);
         return result.Results is [DeleteResult answer]
             ? answer
-            : new DeleteResult(result.Revision, 0, [], Deduplicated: true);
+            : new DeleteResult
+            {
+                Revision = result.Revision,
+                Deleted = 0,
+                Deduplicated = true,
+            };
     }
 
     /// <summary>Deletes a key or range.</summary>

@@ -85,7 +85,7 @@ public sealed class LockQueue
             {
                 throw new OutcomeUnknownException(
                     LoomErrorCode.DeadlineExceeded,
-                    "LOOM1009: the claim stands, but the way to the leader broke again and again, and its place is not known. Enter again."
+                    "the claim stands, but the way to the leader broke again and again, and its place is not known. Enter again."
                 );
             }
         }

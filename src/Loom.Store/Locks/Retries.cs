@@ -1,5 +1,3 @@
-using Loom.Raft;
-
 namespace Loom.Store.Locks;
 
 /// <summary>
@@ -19,19 +17,11 @@ internal static class Retries
             {
                 return await attempt().ConfigureAwait(false);
             }
-            catch (LoomException exception) when (tries < Tries && IsPassing(exception))
+            catch (LoomException exception) when (tries < Tries && exception.IsTransient)
             {
                 await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
                 pause *= 2;
             }
         }
     }
-
-    public static bool IsPassing(LoomException exception) =>
-        exception.Outcome == WriteOutcome.Unknown
-        || exception.Code
-            is LoomErrorCode.LeaderChanged
-                or LoomErrorCode.Overloaded
-                or LoomErrorCode.NoQuorum
-                or LoomErrorCode.DeadlineExceeded;
 }

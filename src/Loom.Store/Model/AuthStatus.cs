@@ -1,7 +1,14 @@
 namespace Loom.Store;
 
 /// <summary>Whether callers are asked who they are.</summary>
-/// <param name="Revision">The store's revision then.</param>
-/// <param name="IsEnabled">They are.</param>
-/// <param name="AuthRevision">Counts changes of users and roles.</param>
-public sealed record AuthStatus(Revision Revision, bool IsEnabled, long AuthRevision);
+public sealed record AuthStatus
+{
+    /// <summary>The store's revision then.</summary>
+    public required Revision Revision { get; init; }
+
+    /// <summary>They are.</summary>
+    public required bool IsEnabled { get; init; }
+
+    /// <summary>Counts changes of users and roles.</summary>
+    public required long AuthRevision { get; init; }
+}

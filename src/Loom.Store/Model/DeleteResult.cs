@@ -1,14 +1,20 @@
 namespace Loom.Store;
 
 /// <summary>Answer to a delete.</summary>
-/// <param name="Revision">Revision inside the transaction after this operation.</param>
-/// <param name="Deleted">Number of keys deleted.</param>
-/// <param name="Previous">The previous pairs if asked for.</param>
-/// <param name="Deduplicated">This answer settles a retry: revision and count are those of the first application, the
-/// previous pairs are not known any more.</param>
-public sealed record DeleteResult(
-    Revision Revision,
-    long Deleted,
-    IReadOnlyList<KeyValue> Previous,
-    bool Deduplicated = false
-) : OperationResult;
+public sealed record DeleteResult : OperationResult
+{
+    /// <summary>Revision inside the transaction after this operation.</summary>
+    public required Revision Revision { get; init; }
+
+    /// <summary>Number of keys deleted.</summary>
+    public required long Deleted { get; init; }
+
+    /// <summary>The previous pairs if asked for.</summary>
+    public IReadOnlyList<KeyValue> Previous { get; init; } = [];
+
+    /// <summary>
+    /// This answer settles a retry: revision and count are those of the first application, the
+    /// previous pairs are not known any more.
+    /// </summary>
+    public bool Deduplicated { get; init; }
+}

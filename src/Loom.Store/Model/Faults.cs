@@ -25,7 +25,7 @@ internal static class Faults
         {
             return new MembershipException(
                 refused.Refusal,
-                $"LOOM1029: The cluster keeps its members as they are: {refused.Message}.",
+                $"The cluster keeps its members as they are: {refused.Message}.",
                 refused
             );
         }
@@ -53,7 +53,7 @@ internal static class Faults
             : " Outcome of this write: not applied.";
         string message = string.Create(
                 CultureInfo.InvariantCulture,
-                $"{LoomError.NameOf(code)}: {fault.Message.TrimEnd('.')}.{outcome} {Fix(code, isWrite)}"
+                $"{fault.Message.TrimEnd('.')}.{outcome} {Fix(code, isWrite)}"
             )
             .TrimEnd();
         return unknown
@@ -66,7 +66,7 @@ internal static class Faults
             LoomErrorCode.RequestTooLarge,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1006: The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
+                $"The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
             )
         );
 
@@ -85,7 +85,7 @@ internal static class Faults
         };
         return new(
             LoomErrorCode.OlderMember,
-            $"LOOM1033: {who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, or split the request."
+            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, or split the request."
         );
     }
 
@@ -94,7 +94,7 @@ internal static class Faults
             LoomErrorCode.TooMuchWork,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1027: all writes wait while a transaction, or a delete that returns its previous pairs, is applied. This one looks at more than {keys:N0} keys, or reads more than {bytes >> 20} MiB of values. Nothing was applied. {Fix(LoomErrorCode.TooMuchWork)}"
+                $"all writes wait while a transaction, or a delete that returns its previous pairs, is applied. This one looks at more than {keys:N0} keys, or reads more than {bytes >> 20} MiB of values. Nothing was applied. {Fix(LoomErrorCode.TooMuchWork)}"
             )
         );
 
@@ -102,7 +102,7 @@ internal static class Faults
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1028: the answer takes about {bytes:N0} bytes of memory, and the caller allows {limit:N0}. {Fix(LoomErrorCode.AnswerTooLarge)}"
+                $"the answer takes about {bytes:N0} bytes of memory, and the caller allows {limit:N0}. {Fix(LoomErrorCode.AnswerTooLarge)}"
             ),
             bytes
         );
@@ -112,7 +112,7 @@ internal static class Faults
             LoomErrorCode.Overloaded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1008: {limit} reads are already waiting for a revision on this member. Try again after a moment, or ask another member."
+                $"{limit} reads are already waiting for a revision on this member. Try again after a moment, or ask another member."
             )
         );
 
@@ -121,7 +121,7 @@ internal static class Faults
             LoomErrorCode.Overloaded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1008: {limit} calls are already waiting for a hash of the history on this member. Try again after a moment."
+                $"{limit} calls are already waiting for a hash of the history on this member. Try again after a moment."
             )
         );
 
@@ -130,7 +130,7 @@ internal static class Faults
             LoomErrorCode.Overloaded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1008: {limit} leases are already waiting for their renewal on this member. Nothing was applied. Try again after a moment, or ask another member."
+                $"{limit} leases are already waiting for their renewal on this member. Nothing was applied. Try again after a moment, or ask another member."
             )
         );
 
@@ -139,7 +139,7 @@ internal static class Faults
             LoomErrorCode.Overloaded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1008: Too many logins at once: {limit} are already waiting on this member. Nothing was applied. Try again after a moment. Clients should keep their token instead of logging in for every call."
+                $"Too many logins at once: {limit} are already waiting on this member. Nothing was applied. Try again after a moment. Clients should keep their token instead of logging in for every call."
             )
         );
 
@@ -148,7 +148,7 @@ internal static class Faults
             LoomErrorCode.InvalidRequest,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1001: The password is longer than {limit} bytes. Nothing was applied. Choose a shorter one."
+                $"The password is longer than {limit} bytes. Nothing was applied. Choose a shorter one."
             )
         );
 
@@ -157,7 +157,7 @@ internal static class Faults
             LoomErrorCode.NoSpace,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1023: The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes)."
+                $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes)."
             )
         );
 
@@ -166,14 +166,14 @@ internal static class Faults
             LoomErrorCode.NoSpace,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1023: The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
+                $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
             )
         );
 
     public static LoomException NoDisk(string why) =>
         new(
             LoomErrorCode.NoSpace,
-            $"LOOM1023: {why}. Outcome of this write: not applied. Free space on that disk; puts then work again."
+            $"{why}. Outcome of this write: not applied. Free space on that disk; puts then work again."
         );
 
     public static LoomException RevisionNotReached(long revision, long current, TimeSpan timeout) =>
@@ -181,7 +181,7 @@ internal static class Faults
             LoomErrorCode.DeadlineExceeded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1009: This member is at revision {current} and did not reach {revision} within {timeout.TotalSeconds} s. See with loom status whether it is connected, or ask another member."
+                $"This member is at revision {current} and did not reach {revision} within {timeout.TotalSeconds} s. See with loom status whether it is connected, or ask another member."
             )
         );
 
@@ -191,10 +191,7 @@ internal static class Faults
             fault.Code == RaftErrorCode.CannotOpen ? LoomErrorCode.CannotOpen : LoomErrorCode.Corruption;
         return new LoomException(
             code,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{LoomError.NameOf(code)}: {path}: {fault.Message} Nothing was changed."
-            ),
+            string.Create(CultureInfo.InvariantCulture, $"{path}: {fault.Message} Nothing was changed."),
             WriteOutcome.NotApplied,
             fault
         );
@@ -203,13 +200,13 @@ internal static class Faults
     public static LoomException TargetExists(string path) =>
         new(
             LoomErrorCode.TargetExists,
-            $"LOOM1025: {path} exists already. Nothing was changed. Choose another name, or move it away."
+            $"{path} exists already. Nothing was changed. Choose another name, or move it away."
         );
 
     public static LoomException Condemned() =>
         new(
             LoomErrorCode.Corruption,
-            "LOOM1020: The data of this member differs from that of the majority, so it serves none of it. It is copying the right data from another member. Ask another member until then."
+            "The data of this member differs from that of the majority, so it serves none of it. It is copying the right data from another member. Ask another member until then."
         );
 
     public static LoomException BadBump(long bump, long revision) =>
@@ -217,12 +214,12 @@ internal static class Faults
             LoomErrorCode.InvalidRequest,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1001: the revision {revision} cannot be raised by {bump}. Nothing was changed. Raise it by 0 or more; the default is {LoomBackup.DefaultRevisionBump}."
+                $"the revision {revision} cannot be raised by {bump}. Nothing was changed. Raise it by 0 or more; the default is {LoomBackup.DefaultRevisionBump}."
             )
         );
 
     public static LoomException Closed() =>
-        new(LoomErrorCode.Stopped, $"LOOM1010: The store is closed. Nothing was applied. {Fix(LoomErrorCode.Stopped)}");
+        new(LoomErrorCode.Stopped, $"The store is closed. Nothing was applied. {Fix(LoomErrorCode.Stopped)}");
 
     public static ObjectDisposedException Disposed() =>
         new(
@@ -233,7 +230,7 @@ internal static class Faults
     public static LoomException NotOpen() =>
         new(
             LoomErrorCode.Stopped,
-            "LOOM1010: The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). If the host has started, another process still holds the data directory: try again, or wait until loom-ready is healthy."
+            "The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). If the host has started, another process still holds the data directory: try again, or wait until loom-ready is healthy."
         );
 
     private static string Fix(LoomErrorCode code, bool isWrite) =>

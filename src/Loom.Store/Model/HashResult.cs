@@ -1,8 +1,17 @@
 namespace Loom.Store;
 
 /// <summary>Answer to a hash.</summary>
-/// <param name="Hash">crc32c as etcd computes it.</param>
-/// <param name="CompactRevision">Compacted revision, -1 when never compacted.</param>
-/// <param name="Revision">Current revision.</param>
-/// <param name="HashRevision">The revision that was hashed.</param>
-public sealed record HashResult(uint Hash, Revision CompactRevision, Revision Revision, Revision HashRevision);
+public sealed record HashResult
+{
+    /// <summary>crc32c as etcd computes it.</summary>
+    public required uint Hash { get; init; }
+
+    /// <summary>Compacted revision, -1 when never compacted.</summary>
+    public required Revision CompactRevision { get; init; }
+
+    /// <summary>Current revision.</summary>
+    public required Revision Revision { get; init; }
+
+    /// <summary>The revision that was hashed.</summary>
+    public required Revision HashRevision { get; init; }
+}

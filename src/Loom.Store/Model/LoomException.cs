@@ -5,15 +5,16 @@ namespace Loom.Store;
 /// <summary>A call of the store failed. The message says: code, cause, outcome, fix, in that order.</summary>
 public class LoomException : Exception
 {
-    /// <summary>Creates it.</summary>
+    /// <summary>Creates it. The message gets the code as its prefix, such as <c>LOOM1007: </c>.</summary>
     public LoomException(
         LoomErrorCode code,
         string message,
         WriteOutcome outcome = WriteOutcome.NotApplied,
         Exception? inner = null
     )
-        : base(message, inner)
+        : base($"{LoomError.NameOf(code)}: {message}", inner)
     {
+        Text = message;
         Code = code;
         Outcome = outcome;
     }
@@ -23,4 +24,23 @@ public class LoomException : Exception
 
     /// <summary>For a write: NotApplied (safe to retry) or Unknown.</summary>
     public WriteOutcome Outcome { get; }
+
+    /// <summary>
+    /// The same call may succeed on this store after a pause: there was no leader, no quorum, no capacity or no response
+    /// in time. After an <see cref="OutcomeUnknownException"/>, repeat only a write that is safe to apply twice.
+    /// </summary>
+    public bool IsTransient =>
+        Code switch
+        {
+            LoomErrorCode.Stopped or LoomErrorCode.Failed => false,
+            LoomErrorCode.LeaderChanged
+            or LoomErrorCode.Overloaded
+            or LoomErrorCode.NoQuorum
+            or LoomErrorCode.DeadlineExceeded
+            or LoomErrorCode.StateAwaited => true,
+            _ => Outcome == WriteOutcome.Unknown,
+        };
+
+    /// <summary>The message without the code.</summary>
+    internal string Text { get; }
 }

@@ -6,17 +6,15 @@ internal static class Refusals
     public static LoomException ToException(LoomErrorCode code) => new(code, Message(code));
 
     public static LoomException ToException(Fault fault) =>
-        fault.Message is null
-            ? ToException(fault.Code)
-            : new(fault.Code, $"{LoomError.NameOf(fault.Code)}: {fault.Message}. Nothing was applied.");
+        fault.Message is null ? ToException(fault.Code) : new(fault.Code, $"{fault.Message}. Nothing was applied.");
 
     /// <summary>With a sentence about this call before the usual text.</summary>
     public static LoomException ToException(LoomErrorCode code, string first) => new(code, Message(code, first + " "));
 
     private static string Message(LoomErrorCode code, string first = "") =>
         LoomError.Find(code) is { } error
-            ? $"{error.Name}: {first}{error.Cause} {(IsOfReads(code) ? "" : "Nothing was applied. ")}{error.Fix}"
-            : $"{LoomError.NameOf(code)}: A member of a newer version refused this. Nothing was applied. Give all members the same version.";
+            ? $"{first}{error.Cause} {(IsOfReads(code) ? "" : "Nothing was applied. ")}{error.Fix}"
+            : "A member of a newer version refused this. Nothing was applied. Give all members the same version.";
 
     /// <summary>What only a call without a write ends with: it has no outcome.</summary>
     private static bool IsOfReads(LoomErrorCode code) =>

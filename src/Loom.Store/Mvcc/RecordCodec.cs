@@ -86,7 +86,7 @@ internal static class RecordCodec
         {
             throw new LoomException(
                 LoomErrorCode.Corruption,
-                $"LOOM1020: the record of revision {at.Main}.{at.Sub} has an unknown layout. Restart this member with an empty records directory: it is rebuilt from the log."
+                $"the record of revision {at.Main}.{at.Sub} has an unknown layout. Restart this member with an empty records directory: it is rebuilt from the log."
             );
         }
 
@@ -95,7 +95,7 @@ internal static class RecordCodec
             ? keyLength
             : throw new LoomException(
                 LoomErrorCode.Corruption,
-                $"LOOM1020: the record of revision {at.Main}.{at.Sub} has a key of {keyLength} bytes in {record.Length}. Restart this member with an empty records directory: it is rebuilt from the log."
+                $"the record of revision {at.Main}.{at.Sub} has a key of {keyLength} bytes in {record.Length}. Restart this member with an empty records directory: it is rebuilt from the log."
             );
     }
 }

@@ -67,6 +67,6 @@ internal static class RecordReads
     private static LoomException OfAnotherKey(RecordKey at) =>
         new(
             LoomErrorCode.Corruption,
-            $"LOOM1020: the record of revision {at.Main}.{at.Sub} belongs to another key. Restart this member with an empty records directory: it is rebuilt from the log."
+            $"the record of revision {at.Main}.{at.Sub} belongs to another key. Restart this member with an empty records directory: it is rebuilt from the log."
         );
 }

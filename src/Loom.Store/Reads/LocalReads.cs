@@ -183,12 +183,13 @@ internal sealed class LocalReads(LoomStateMachine machine)
                 // Any compaction meanwhile changes which records count, not only one that passed the revision.
                 if (state.CompactRevision == view.CompactRevision)
                 {
-                    return new HashResult(
-                        hash,
-                        new Revision(view.CompactRevision),
-                        new Revision(view.Revision),
-                        new Revision(at)
-                    );
+                    return new HashResult
+                    {
+                        Hash = hash,
+                        CompactRevision = new Revision(view.CompactRevision),
+                        Revision = new Revision(view.Revision),
+                        HashRevision = new Revision(at),
+                    };
                 }
             }
             catch (RecordGoneException exception)
@@ -253,7 +254,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
     private static LoomException Corruption(RecordGoneException exception) =>
         new(
             LoomErrorCode.Corruption,
-            $"LOOM1020: {exception.Message} Nothing was changed. Restart this member: its records are rebuilt from the log.",
+            $"{exception.Message} Nothing was changed. Restart this member: its records are rebuilt from the log.",
             inner: exception
         );
 }

@@ -61,15 +61,16 @@ public static class LoomDirectory
             .. file.Peek()
                 .OfType<KeptEvent>()
                 .OrderBy(kept => kept.Number)
-                .Select(kept => new LoomEvent(
-                    kept.Time,
-                    "",
-                    "",
-                    kept.Level,
-                    kept.Id.Id,
-                    kept.Id.Name ?? "",
-                    kept.Text
-                )),
+                .Select(kept => new LoomEvent
+                {
+                    Time = kept.Time,
+                    Member = "",
+                    Datacenter = "",
+                    Level = kept.Level,
+                    Id = kept.Id.Id,
+                    Name = kept.Id.Name ?? "",
+                    Text = kept.Text,
+                }),
         ];
     }
 

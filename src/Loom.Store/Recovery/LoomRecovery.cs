@@ -175,8 +175,7 @@ public static class LoomRecovery
         }
     }
 
-    private static LoomException Refused(string why) =>
-        new(LoomErrorCode.CannotOpen, $"LOOM1019: {why} Nothing was changed.");
+    private static LoomException Refused(string why) => new(LoomErrorCode.CannotOpen, $"{why} Nothing was changed.");
 
     private static LoomSurvivor ReadState(
         RaftDirectory directory,

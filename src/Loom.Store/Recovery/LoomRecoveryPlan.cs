@@ -119,7 +119,7 @@ public sealed record LoomRecoveryPlan
         {
             throw new LoomException(
                 LoomErrorCode.CannotOpen,
-                $"LOOM1019: {known[0].Path} is of cluster {known[0].ClusterId:x}, and {other.Path} is of cluster {other.ClusterId:x}. Name only directories of one cluster."
+                $"{known[0].Path} is of cluster {known[0].ClusterId:x}, and {other.Path} is of cluster {other.ClusterId:x}. Name only directories of one cluster."
             );
         }
     }

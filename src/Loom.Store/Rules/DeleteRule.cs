@@ -29,7 +29,14 @@ internal static class DeleteRule
             state.Batch.Delete(key);
         }
 
-        result = wantsResult ? new DeleteResult(new Revision(state.Revision), keys.Count, previous) : null;
+        result = wantsResult
+            ? new DeleteResult
+            {
+                Revision = new Revision(state.Revision),
+                Deleted = keys.Count,
+                Previous = previous,
+            }
+            : null;
         return keys.Count;
     }
 }

@@ -65,7 +65,9 @@ internal static class PutRule
             version,
             put.IgnoreLease ? previous!.Lease : put.Lease
         );
-        result = wantsResult ? new PutResult(new Revision(revision), put.PreviousPair ? previous : null) : null;
+        result = wantsResult
+            ? new PutResult { Revision = new Revision(revision), Previous = put.PreviousPair ? previous : null }
+            : null;
         return true;
     }
 }

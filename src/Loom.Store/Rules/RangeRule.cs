@@ -30,7 +30,7 @@ internal static class RangeRule
         Revision revision = new(state.Revision);
         if (query.CountOnly)
         {
-            return new RangeResult(revision, [], false, state.Count(query.Range, query.Revision.Number));
+            return new RangeResult { Revision = revision, Count = state.Count(query.Range, query.Revision.Number) };
         }
 
         if (IsChosen(query))
@@ -41,13 +41,24 @@ internal static class RangeRule
         if (query.Range.IsSingle && !query.KeysOnly)
         {
             KeyValue? pair = state.Find(query.Range.Start, query.Revision.Number);
-            return new RangeResult(revision, pair is null ? [] : [pair], false, pair is null ? 0 : 1);
+            return new RangeResult
+            {
+                Revision = revision,
+                Pairs = pair is null ? [] : [pair],
+                Count = pair is null ? 0 : 1,
+            };
         }
 
         List<KeyValue> pairs = [];
         bool isAll = RangeReads.InKeyOrder(query, state, pairs);
         long count = isAll ? pairs.Count : state.Count(query.Range, query.Revision.Number);
-        return new RangeResult(revision, pairs, count > pairs.Count, count);
+        return new RangeResult
+        {
+            Revision = revision,
+            Pairs = pairs,
+            More = count > pairs.Count,
+            Count = count,
+        };
     }
 
     /// <summary>
@@ -100,7 +111,13 @@ internal static class RangeRule
             );
         }
 
-        return new RangeResult(new Revision(state.Revision), pairs, more, count);
+        return new RangeResult
+        {
+            Revision = new Revision(state.Revision),
+            Pairs = pairs,
+            More = more,
+            Count = count,
+        };
     }
 
     private static bool Passes(RangeQuery query, in KeyHead head) =>

@@ -38,7 +38,14 @@ internal static class TransactionRule
         Outcome outcome = new(0, path[0] ? 1 : 0, state.Revision, 0);
         return new Decision(
             outcome,
-            wantsResult ? new TransactionResult(new Revision(state.Revision), path[0], results) : null
+            wantsResult
+                ? new TransactionResult
+                {
+                    Revision = new Revision(state.Revision),
+                    Succeeded = path[0],
+                    Results = results,
+                }
+                : null
         );
     }
 
@@ -51,7 +58,12 @@ internal static class TransactionRule
         int at = 0;
         result =
             refusal == 0 && TryRun(transaction, state, null, path, ref at, true, out List<OperationResult> results)
-                ? new TransactionResult(new Revision(state.Revision), path[0], results)
+                ? new TransactionResult
+                {
+                    Revision = new Revision(state.Revision),
+                    Succeeded = path[0],
+                    Results = results,
+                }
                 : null;
         return refusal;
     }
@@ -177,7 +189,14 @@ internal static class TransactionRule
                     }
 
                     result = wantsResult
-                        ? new NestedResult(new TransactionResult(new Revision(reads.Revision), held, inner))
+                        ? new NestedResult(
+                            new TransactionResult
+                            {
+                                Revision = new Revision(reads.Revision),
+                                Succeeded = held,
+                                Results = inner,
+                            }
+                        )
                         : null;
                     break;
                 default:

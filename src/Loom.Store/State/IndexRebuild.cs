@@ -222,7 +222,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     }
 
     private static LoomException Damaged(string what) =>
-        new(LoomErrorCode.Corruption, $"LOOM1020: the records do not belong to their checkpoint: {what}.");
+        new(LoomErrorCode.Corruption, $"the records do not belong to their checkpoint: {what}.");
 
     private readonly struct LoadedChange(KeyChange change, RecordMark mark, int next) : IComparable<LoadedChange>
     {

@@ -158,7 +158,7 @@ internal sealed record CheckpointFile
 internal sealed class CheckpointDamagedException(string path, long offset, string what, Exception? inner = null)
     : LoomException(
         LoomErrorCode.Corruption,
-        $"LOOM1020: {path} is damaged at offset {offset}: {what}.",
+        $"{path} is damaged at offset {offset}: {what}.",
         WriteOutcome.NotApplied,
         inner
     );

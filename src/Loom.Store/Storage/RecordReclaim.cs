@@ -321,7 +321,7 @@ internal sealed class RecordReclaim
     private LoomException Damaged(long address, string what) =>
         new(
             LoomErrorCode.Corruption,
-            $"LOOM1020: {device.FileName}.{address / device.SegmentBytes} is damaged at offset {address % device.SegmentBytes}: {what}. Restart this member: it goes on from a checkpoint that is whole, or takes a snapshot from another member."
+            $"{device.FileName}.{address / device.SegmentBytes} is damaged at offset {address % device.SegmentBytes}: {what}. Restart this member: it goes on from a checkpoint that is whole, or takes a snapshot from another member."
         );
 
     private readonly record struct Moving(RecordKey Key, int At, int Length);

@@ -36,7 +36,7 @@ internal static class CommitLoop
             // Reads of one revision that is newer than the call need no check. So a reader wins against any writer.
             if (commit.IsEmpty && attempts.IsFresh && send is null && reads.Revision != 0)
             {
-                return new TransactionResult(new Revision(reads.Revision), true, []);
+                return new TransactionResult { Revision = new Revision(reads.Revision), Succeeded = true };
             }
 
             // Only a run tells which keys to queue for. After a wait, what it has read is stale.

@@ -171,7 +171,7 @@ public sealed partial class LoomMap<
         catch (LoomException fault) when (fault.Code == LoomErrorCode.Compacted)
         {
             // The chunks of the value are history, too. The reader gets the exception that it knows from watches.
-            throw new WatchCompactedException(fault.Message, Store.Status.CompactRevision);
+            throw new WatchCompactedException(fault.Text, Store.Status.CompactRevision);
         }
     }
 }

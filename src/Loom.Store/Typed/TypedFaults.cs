@@ -9,7 +9,7 @@ internal static class TypedFaults
     public static LoomException Taken(string index, string key, string owner) =>
         new(
             LoomErrorCode.UniqueViolation,
-            $"LOOM1090: The record {KeyText.Show(key)} needs a value of the unique index '{index}' that the record {KeyText.Show(owner)} has. Nothing was applied. Choose another value, or change that record first."
+            $"The record {KeyText.Show(key)} needs a value of the unique index '{index}' that the record {KeyText.Show(owner)} has. Nothing was applied. Choose another value, or change that record first."
         );
 
     public static LoomException Conflict(string key, int attempts) =>
@@ -17,26 +17,26 @@ internal static class TypedFaults
             LoomErrorCode.Conflict,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1091: Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
+                $"Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
             )
         );
 
     public static LoomException AlwaysCompacted() =>
         new(
             LoomErrorCode.Conflict,
-            "LOOM1091: In each run of the transaction's function, a compaction removed the revision that it read. Nothing was applied. Make the function faster, or keep more history."
+            "In each run of the transaction's function, a compaction removed the revision that it read. Nothing was applied. Make the function faster, or keep more history."
         );
 
     public static LoomException Overtaken(string key) =>
         new(
             LoomErrorCode.Conflict,
-            $"LOOM1091: The shared lease of a put to {KeyText.Show(key)} had ended, and this process has sent a later write of that key. The put was not applied. Put the value again if it is still the newest."
+            $"The shared lease of a put to {KeyText.Show(key)} had ended, and this process has sent a later write of that key. The put was not applied. Put the value again if it is still the newest."
         );
 
     public static LoomException Unreadable(string key, Type type, Exception inner) =>
         new(
             LoomErrorCode.UnreadableRecord,
-            $"LOOM1092: The record {KeyText.Show(key)} cannot be read as {type.Name}: {inner.Message.TrimEnd('.')}. Nothing was applied. Read it with the type and serializer that wrote it, or replace it.",
+            $"The record {KeyText.Show(key)} cannot be read as {type.Name}: {inner.Message.TrimEnd('.')}. Nothing was applied. Read it with the type and serializer that wrote it, or replace it.",
             WriteOutcome.NotApplied,
             inner
         );
@@ -44,7 +44,7 @@ internal static class TypedFaults
     public static LoomException ChunksMissing(string key) =>
         new(
             LoomErrorCode.UnreadableRecord,
-            $"LOOM1092: Chunks of the record {KeyText.Show(key)} are missing: they were changed without the map. Nothing was applied. Put the record again, or delete it."
+            $"Chunks of the record {KeyText.Show(key)} are missing: they were changed without the map. Nothing was applied. Put the record again, or delete it."
         );
 
     public static LoomException QueueFull(string key, int callers) =>
@@ -52,14 +52,14 @@ internal static class TypedFaults
             LoomErrorCode.Overloaded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1008: {callers:N0} callers of this process wait to change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+                $"{callers:N0} callers of this process wait to change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
             )
         );
 
     public static LoomException NoTurn(string key) =>
         new(
             LoomErrorCode.Overloaded,
-            $"LOOM1008: This call waited too long behind other callers of this process that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+            $"This call waited too long behind other callers of this process that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
         );
 
     public static LoomException TooLarge(string key, int bytes, long most, string fix) =>
@@ -67,7 +67,7 @@ internal static class TypedFaults
             LoomErrorCode.RequestTooLarge,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1006: The value of {KeyText.Show(key)} has {bytes:N0} bytes, and at most {most:N0} are accepted. Nothing was applied. {fix}"
+                $"The value of {KeyText.Show(key)} has {bytes:N0} bytes, and at most {most:N0} are accepted. Nothing was applied. {fix}"
             )
         );
 
@@ -75,7 +75,7 @@ internal static class TypedFaults
     public static LoomException NotSent(string step, LoomException inner) =>
         new(
             inner.Code,
-            $"{LoomError.NameOf(inner.Code)}: The cluster did not confirm {step}. Outcome of this write: not applied. Try again.",
+            $"The cluster did not confirm {step}. Outcome of this write: not applied. Try again.",
             WriteOutcome.NotApplied,
             inner
         );

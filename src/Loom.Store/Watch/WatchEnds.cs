@@ -9,7 +9,7 @@ internal static class WatchEnds
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1012: the watch needs revision {from}, and the history below {compacted} is compacted. Read the keys again, and watch from the revision after that of the answer."
+                $"the watch needs revision {from}, and the history below {compacted} is compacted. Read the keys again, and watch from the revision after that of the answer."
             ),
             new Revision(compacted)
         );
@@ -19,7 +19,7 @@ internal static class WatchEnds
             LoomErrorCode.NewEpoch,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1040: the state was taken up again from a backup (epoch {epoch}): revisions of before are not of this history. Read the keys again, and watch from the revision after that of the answer."
+                $"the state was taken up again from a backup (epoch {epoch}): revisions of before are not of this history. Read the keys again, and watch from the revision after that of the answer."
             ),
             new Revision(compacted)
         );
@@ -27,13 +27,13 @@ internal static class WatchEnds
     public static LoomException Lost() =>
         new(
             LoomErrorCode.WatchLost,
-            "LOOM1041: the state of this member was found to differ from that of the majority, and what this watch delivered may have been wrong. Read the keys again, on another member, and watch from the revision after that of the answer."
+            "the state of this member was found to differ from that of the majority, and what this watch delivered may have been wrong. Read the keys again, on another member, and watch from the revision after that of the answer."
         );
 
     public static LoomException Failed(string why) =>
         new(
             LoomErrorCode.Failed,
-            $"LOOM1011: this member failed and delivers nothing more: {why.TrimEnd('.')}. Go on at another member, from the revision after the last that was delivered."
+            $"this member failed and delivers nothing more: {why.TrimEnd('.')}. Go on at another member, from the revision after the last that was delivered."
         );
 
     public static LoomException TooMany(int limit) =>
@@ -41,7 +41,7 @@ internal static class WatchEnds
             LoomErrorCode.Overloaded,
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"LOOM1008: {limit} watches are open on this member already. Close some, or watch on another member."
+                $"{limit} watches are open on this member already. Close some, or watch on another member."
             )
         );
 }

@@ -336,7 +336,7 @@ internal static class WatchHistory
     private static LoomException Corruption(RecordGoneException gone) =>
         new(
             LoomErrorCode.Corruption,
-            $"LOOM1020: {gone.Message} The watch ends. Restart this member: its records are rebuilt from the log.",
+            $"{gone.Message} The watch ends. Restart this member: its records are rebuilt from the log.",
             inner: gone
         );
 

@@ -89,7 +89,7 @@ internal sealed class JobFaultTests
             {
                 await ActAsync(name, worker);
             }
-            catch (LoomException fault) when (Loom.Store.Locks.Retries.IsPassing(fault))
+            catch (LoomException fault) when (fault.IsTransient)
             {
                 // The datacenter is cut off.
             }

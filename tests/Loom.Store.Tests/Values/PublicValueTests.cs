@@ -115,8 +115,8 @@ internal sealed class PublicValueTests
     {
         Assert.That(JsonSerializer.Serialize(new Revision(1)), Is.EqualTo("""{"Number":1}"""));
         Assert.That(
-            JsonSerializer.Deserialize<PutResult>(JsonSerializer.Serialize(new PutResult(new(7), null))),
-            Is.EqualTo(new PutResult(new(7), null))
+            JsonSerializer.Deserialize<PutResult>(JsonSerializer.Serialize(new PutResult { Revision = new(7) })),
+            Is.EqualTo(new PutResult { Revision = new(7) })
         );
     }
 }

@@ -22,7 +22,12 @@ internal static class ClientTranslation
         Result(response, new Revision(response.Header.Revision));
 
     private static TransactionResult Result(Wire.TxnResponse response, Revision revision) =>
-        new(revision, response.Succeeded, [.. response.Responses.Select(answer => Result(answer, revision))]);
+        new()
+        {
+            Revision = revision,
+            Succeeded = response.Succeeded,
+            Results = [.. response.Responses.Select(answer => Result(answer, revision))],
+        };
 
     private static Wire.Compare Condition(Compare compare)
     {
@@ -105,14 +110,25 @@ internal static class ClientTranslation
         answer switch
         {
             { ResponseRange: { } range } => new RangeOperationResult(
-                new RangeResult(revision, [.. range.Kvs.Select(Pair)], range.More, range.Count)
+                new RangeResult
+                {
+                    Revision = revision,
+                    Pairs = [.. range.Kvs.Select(Pair)],
+                    More = range.More,
+                    Count = range.Count,
+                }
             ),
-            { ResponsePut: { } put } => new PutResult(revision, put.PrevKv is null ? null : Pair(put.PrevKv)),
-            { ResponseDeleteRange: { } delete } => new DeleteResult(
-                revision,
-                delete.Deleted,
-                [.. delete.PrevKvs.Select(Pair)]
-            ),
+            { ResponsePut: { } put } => new PutResult
+            {
+                Revision = revision,
+                Previous = put.PrevKv is null ? null : Pair(put.PrevKv),
+            },
+            { ResponseDeleteRange: { } delete } => new DeleteResult
+            {
+                Revision = revision,
+                Deleted = delete.Deleted,
+                Previous = [.. delete.PrevKvs.Select(Pair)],
+            },
             _ => new NestedResult(Result(answer.ResponseTxn, revision)),
         };
 

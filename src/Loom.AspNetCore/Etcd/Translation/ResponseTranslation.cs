@@ -128,7 +128,7 @@ internal static class ResponseTranslation
         EtcdError.From(
             new OutcomeUnknownException(
                 LoomErrorCode.DeadlineExceeded,
-                $"LOOM1009: the write was applied at revision {revision}, but the way to the leader broke and what it read is lost. Read the keys again."
+                $"the write was applied at revision {revision}, but the way to the leader broke and what it read is lost. Read the keys again."
             )
         );
 

@@ -60,7 +60,7 @@ internal static class BackupSettings
         }
         catch (LoomException fault)
         {
-            return fault.Message.Replace("LOOM1019: ", "", StringComparison.Ordinal);
+            return fault.Text;
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {

@@ -39,7 +39,12 @@ internal sealed class EachKindTests
         request.Success.AddRange(answers.Select(_ => new Wire.RequestOp { RequestTxn = new Wire.TxnRequest() }));
         Wire.TxnResponse response = ResponseTranslation.Txn(
             request,
-            new TransactionResult(new Revision(1), true, answers),
+            new TransactionResult
+            {
+                Revision = new Revision(1),
+                Succeeded = true,
+                Results = answers,
+            },
             new Wire.ResponseHeader()
         );
         Assert.That(response.Responses.Select(answer => answer.ResponseCase), Is.Unique);
