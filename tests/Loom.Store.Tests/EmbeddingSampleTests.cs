@@ -7,7 +7,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
-using static Loom.Store.Conditions;
 
 namespace Loom.Store.Tests;
 
@@ -30,9 +29,9 @@ internal sealed class EmbeddingSampleTests
             while (!hold.Lost.IsCancellationRequested) // Lost: its lease was not renewed, or its key was deleted
             {
                 // Not store.PutAsync: this write is applied only while this process holds the lock.
-                await hold.Store.PutAsync("jobs/cleanup/at"u8.ToArray(), "17"u8.ToArray(), cancellationToken: ct);
+                await hold.Store.PutAsync("jobs/cleanup/at", "17", ct);
                 await hold.Store.TransactAsync(
-                    t => t.When(Exists("jobs/cleanup/at")).Put("jobs/cleanup/by"u8.ToArray(), "east1"u8.ToArray()),
+                    t => t.When(Conditions.Exists("jobs/cleanup/at")).Put("jobs/cleanup/by", "east1"),
                     ct
                 );
                 break;
@@ -53,11 +52,11 @@ internal sealed class EmbeddingSampleTests
         await store.PutAsync("team/b"u8.ToArray(), "1"u8.ToArray(), cancellationToken: ct);
 
         // sample: delete
-        DeleteResult one = await store.DeleteAsync(KeyRange.Single("team/a"u8.ToArray()), ct); // one.Deleted: 1 or 0
+        bool existed = await store.DeleteAsync("team/a", ct); // one key
         DeleteResult all = await store.DeleteAsync(KeyRange.Prefix("team/"), ct); // in one revision
         // end
 
-        Assert.That((one.Deleted, all.Deleted), Is.EqualTo((1, 1)));
+        Assert.That((existed, all.Deleted), Is.EqualTo((true, 1)));
         RequireOnPage("delete");
     }
 
@@ -82,7 +81,7 @@ internal sealed class EmbeddingSampleTests
 
         AuthToken token = await store.Auth.AuthenticateAsync("ann", "another password", ct); // counts on every member
         ILoomStore ann = store.As(LoomIdentity.OfToken(token.Text)); // what her request may do, and nothing else
-        await ann.PutAsync("team/a"u8.ToArray(), "1"u8.ToArray(), cancellationToken: ct);
+        await ann.PutAsync("team/a", "1", ct);
         // end
 
         LoomException denied = (
@@ -219,11 +218,7 @@ internal sealed class EmbeddingSampleTests
         {
             while (true)
             {
-                await lead.Store.PutAsync(
-                    "jobs/cleanup/last"u8.ToArray(),
-                    Encoding.UTF8.GetBytes(lead.Token.ToString()),
-                    cancellationToken: cancellationToken
-                );
+                await lead.Store.PutAsync("jobs/cleanup/last", lead.Token.ToString(), cancellationToken);
                 log.LogInformation("cleaned up under {Token}", lead.Token);
                 await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
             }

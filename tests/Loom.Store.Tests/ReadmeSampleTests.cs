@@ -2,7 +2,6 @@ using System.Text;
 using Loom.Raft;
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Conditions;
 
 namespace Loom.Store.Tests;
 
@@ -75,14 +74,14 @@ internal sealed class ReadmeSampleTests
         // README: begin
         await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
 
-        byte[] key = "config/rate"u8.ToArray();
-        Revision at = await store.PutAsync(key, "100"u8.ToArray());
+        string key = "config/rate";
+        Revision at = await store.PutAsync(key, "100");
 
-        KeyValue? here = store.Get(key); // this replica, now
-        KeyValue? latest = await store.GetAsync(key, ReadConsistency.Linearizable); // sees every acknowledged write
+        string? latest = await store.GetAsync<string>(key); // sees every acknowledged write
+        KeyValue? here = store.Get(key); // this replica, now: the bytes and their revision
 
         TransactionResult transaction = await store.TransactAsync(t =>
-            t.When(ModRevision(key) == at).Put(key, "200"u8.ToArray()).Otherwise().Get(key)
+            t.When(Conditions.ModRevision(key) == at).Put(key, "200").Otherwise().Get(key)
         );
         // README: end
 
@@ -93,8 +92,8 @@ internal sealed class ReadmeSampleTests
         RangeResult all = store.Range(new RangeQuery(KeyRange.Prefix("config/")) { Limit = 100 });
 
         // A key that is deleted unless its lease is renewed:
-        LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), cancellationToken: ct);
-        await store.PutAsync("workers/7"u8.ToArray(), "here"u8.ToArray(), lease.Id, ct);
+        LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromSeconds(10), ct);
+        await store.PutAsync("workers/7", "here", lease.Id, ct);
         LeaseRenewal renewal = await store.Leases.KeepAliveAsync(lease.Id, ct); // renewal.Lives: false once it has ended
 
         // Every change from a revision on, in order:
@@ -111,7 +110,7 @@ internal sealed class ReadmeSampleTests
 
         Assert.That((renewal.Lives, renewal.Id), Is.EqualTo((true, lease.Id)));
 
-        Assert.That(new[] { here, latest }.Select(pair => pair!.ModRevision.Number), Is.All.EqualTo(at.Number));
+        Assert.That((here!.ModRevision, latest), Is.EqualTo((at, "100")));
         Assert.That(mine!.ModRevision, Is.EqualTo(transaction.Revision));
         Assert.That(all.Count, Is.EqualTo(1));
         return (at, transaction);

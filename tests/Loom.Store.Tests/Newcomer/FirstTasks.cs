@@ -1,0 +1,93 @@
+using Loom.Store;
+
+#pragma warning disable IDE0130 // inside Loom's namespaces, its types would be found without the using
+namespace Newcomer;
+
+/// <summary>Ten first tasks, as an application writes them with one using. <c>FirstTasksTests</c> runs them.</summary>
+internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
+{
+    public async Task<Revision> PutAsync() => await store.PutAsync("greeting", "hello", ct);
+
+    public async Task<string?> GetAsync() => await store.GetAsync<string>("greeting", ct);
+
+    public async Task<bool> DeleteAsync() => await store.DeleteAsync("greeting", ct);
+
+    public async Task<WatchEvent> WatchAsync()
+    {
+        KeyValue? pair = await store.GetAsync("greeting", ct);
+        await store.PutAsync("greeting/2", "another key", ct);
+        await store.PutAsync("greeting", "bye", ct);
+        await foreach (WatchBatch batch in store.WatchAsync("greeting", pair!.ModRevision.Next, ct))
+        {
+            return batch.Events[0];
+        }
+
+        throw new InvalidOperationException("A watch never ends by itself.");
+    }
+
+    public async Task<bool> ReplaceAsync(Revision expected)
+    {
+        TransactionResult result = await store.TransactAsync(
+            t =>
+                t.When(Conditions.ModRevision("greeting") == expected)
+                    .Put("greeting", "hi")
+                    .Otherwise()
+                    .Get("greeting"),
+            ct
+        );
+        return result.Succeeded;
+    }
+
+    public async Task<(bool WithLease, bool AfterLease)> LeaseAsync()
+    {
+        LeaseGrant lease = await store.Leases.GrantAsync(TimeSpan.FromMinutes(10), ct);
+        await store.PutAsync("workers/7", new Worker("east"), lease.Id, ct);
+        Worker? worker = await store.GetAsync<Worker>("workers/7", ct);
+        await store.Leases.RevokeAsync(lease.Id, ct);
+        return (worker == new Worker("east"), await store.GetAsync("workers/7", ct) is not null);
+    }
+
+    public async Task LockAsync()
+    {
+        await using LockHandle held = await new LoomLock(store, "cleanup").AcquireAsync(ct);
+        await held.Store.PutAsync("greeting", "locked", ct);
+    }
+
+    public async Task<string> JobAsync()
+    {
+        LoomJobs mail = new(store, "mail");
+        await mail.EnqueueAsync("ann@example.com", cancellationToken: ct);
+        await using JobWorker worker = mail.OpenWorker();
+        await using JobClaim job = await worker.ClaimAsync(ct);
+        await job.CompleteAsync(ct);
+        return job.GetPayload<string>();
+    }
+
+    public async Task AddMemberAsync() =>
+        await store.Cluster.AddAsync("west2", ["http://127.0.0.1:1"], "west", cancellationToken: ct);
+
+    public async Task RemoveMemberAsync() =>
+        await store.Cluster.RemoveAsync(store.Cluster.Members.Single(member => member.Name == "west2").Id, ct);
+
+    /// <summary>The condition makes the write safe to repeat, whatever became of the try before.</summary>
+    /// <returns>How many tries had an unknown outcome.</returns>
+    public async Task<int> InsertOnceAsync(Func<Task> pause)
+    {
+        int unknown = 0;
+        while (true)
+        {
+            try
+            {
+                await store.TransactAsync(t => t.When(Conditions.Missing("order/1")).Put("order/1", "paid"), ct);
+                return unknown;
+            }
+            catch (LoomException exception) when (exception.IsTransient)
+            {
+                unknown += exception is OutcomeUnknownException ? 1 : 0;
+                await pause();
+            }
+        }
+    }
+
+    internal sealed record Worker(string Datacenter);
+}
