@@ -363,7 +363,7 @@ internal sealed class LoomStoreTests
         }
         catch (OutcomeUnknownException exception)
         {
-            throw new LoomException(exception.Code, exception.Message, exception.Outcome, exception);
+            throw new LoomException(exception.Code, exception.Text, exception.Outcome, exception);
         }
     }
 }

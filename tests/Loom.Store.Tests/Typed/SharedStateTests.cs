@@ -74,7 +74,7 @@ internal sealed class SharedStateTests
         };
 
         await Task.WhenAll(first, second);
-        Assert.That(map.Get("k"), Is.EqualTo(expected));
+        Assert.That(way < 4 ? store.Get<string>(Key) : map.Get("k"), Is.EqualTo(expected));
     }
 
     [Test]
