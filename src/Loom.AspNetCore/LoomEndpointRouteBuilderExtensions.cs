@@ -43,7 +43,7 @@ public static class LoomEndpointRouteBuilderExtensions
     public static IEndpointConventionBuilder MapLoomProbes(this IEndpointRouteBuilder routes, string? storeName = null)
     {
         ArgumentNullException.ThrowIfNull(routes);
-        ILoomStore store = Stores.Find(routes.ServiceProvider, storeName);
+        ILoomReplica store = Stores.Find(routes.ServiceProvider, storeName);
         HealthProbe health = new(store);
         Stores.EndReadinessWithHost(routes.ServiceProvider, health);
         RouteGroupBuilder group = routes.MapGroup("");

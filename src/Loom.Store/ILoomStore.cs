@@ -1,12 +1,10 @@
-using System.Buffers;
 using System.ComponentModel;
-using Loom.Raft;
 
 namespace Loom.Store;
 
 /// <summary>
-/// A replica of one consistent, replicated key-value store. Every member of the cluster, standbys too, takes writes and
-/// serves reads in every mode.
+/// One consistent, replicated key-value store. Records, jobs and locks need only this interface.
+/// <see cref="ILoomReplica"/> adds the reads without waiting, and <c>LoomStoreExtensions</c> the short calls.
 /// Safe from any thread. Cancelling a call stops the waiting, not the write. Keys and values are not copied on the way
 /// in: do not change them while a call is under way.
 /// </summary>
@@ -15,8 +13,9 @@ namespace Loom.Store;
 /// every later linearizable read on every replica, and by every read on this one. Errors: <see cref="LoomException"/>;
 /// its <see cref="LoomException.Outcome"/> says what is known of the write.
 /// While the store closes, calls end with <see cref="LoomErrorCode.Stopped"/>. Once <c>DisposeAsync</c> has returned,
-/// new calls throw <see cref="ObjectDisposedException"/>, and <see cref="Status"/> can still be read. A view
-/// (<see cref="As"/>) is never disposed of: its calls go on to say Stopped.
+/// new calls throw <see cref="ObjectDisposedException"/>. A view (<see cref="As"/>) is never disposed of:
+/// its calls go on to say Stopped.
+/// Later versions may add members to this interface.
 /// </remarks>
 public interface ILoomStore : IAsyncDisposable
 {
@@ -51,7 +50,7 @@ public interface ILoomStore : IAsyncDisposable
     );
 
     /// <summary>
-    /// Builds and runs a transaction: <c>t => t.When(Version(key) == 3).Put(key, v2).Otherwise().Get(key)</c>.
+    /// Builds and runs a transaction: <c>t => t.When(Conditions.Version(key) == 3).Put(key, v2).Otherwise().Get(key)</c>.
     /// </summary>
     /// <remarks>The function runs once, and only its conditions protect what it reads. <c>CommitAsync</c> protects all reads.</remarks>
     /// <exception cref="InvalidOperationException">The function reads the store, and writes without any condition.</exception>
@@ -67,20 +66,6 @@ public interface ILoomStore : IAsyncDisposable
         CancellationToken cancellationToken = default
     ) => throw new NotSupportedException(TransactionBuilder.NotAsync);
 
-    /// <summary>Reads this replica, now. Synchronous; a cold record costs a disk read.</summary>
-    KeyValue? Get(ReadOnlyMemory<byte> key);
-
-    /// <summary>Reads as <see cref="Get"/> does, and copies the value into the caller's buffer.</summary>
-    /// <remarks>
-    /// It allocates nothing if the record is in memory, and key and value together have at most 16,000 bytes. The store of
-    /// a user (<see cref="As"/>) allocates as <see cref="Get"/> does.
-    /// </remarks>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value is appended here. Nothing is written if the key is missing or the read fails.</param>
-    /// <param name="modRevision">The revision that wrote the value; 0 if the key is missing.</param>
-    /// <returns>Whether the key exists.</returns>
-    bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out Revision modRevision);
-
     /// <summary>Reads with the given consistency.</summary>
     ValueTask<KeyValue?> GetAsync(
         ReadOnlyMemory<byte> key,
@@ -88,40 +73,12 @@ public interface ILoomStore : IAsyncDisposable
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Range over this replica's applied state, now.</summary>
-    RangeResult Range(RangeQuery query);
-
     /// <summary>Range with the given consistency.</summary>
     ValueTask<RangeResult> RangeAsync(
         RangeQuery query,
         ReadConsistency consistency,
         CancellationToken cancellationToken = default
     );
-
-    /// <summary>
-    /// Discards history up to a revision, as etcd's Compact. With <paramref name="physical"/> it waits until this
-    /// replica's index has let go of it, so that its memory is free. In this version neither gives disk space back:
-    /// records and log only grow until checkpoints exist. Returns the current revision.
-    /// </summary>
-    ValueTask<Revision> CompactAsync(
-        Revision revision,
-        bool physical = false,
-        CancellationToken cancellationToken = default
-    );
-
-    /// <summary>
-    /// etcd's HashKV over the history at a revision (0 = current), bit-identical to etcd's for the same history. It
-    /// reads every record of this replica: one is computed at a time, others wait. Cancelling stops it, waiting or
-    /// under way.
-    /// </summary>
-    ValueTask<HashResult> HashAsync(Revision revision = default, CancellationToken cancellationToken = default);
-
-    /// <summary>
-    /// Hands leadership to another voter (E6): the one with this id, or by default the one that holds most of the log. Only
-    /// on the leader. Completes when another member leads; fails when it did not come to that within
-    /// <see cref="LoomOptions.RequestTimeout"/>. Cancelling stops the waiting, not the hand-over.
-    /// </summary>
-    ValueTask TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Watches a key or range on this replica: what was applied here from <paramref name="from"/> on, or after the call
@@ -156,56 +113,30 @@ public interface ILoomStore : IAsyncDisposable
     IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// A stream for many watches with one reader. It costs a watch less than
-    /// <see cref="WatchAsync(WatchQuery, CancellationToken)"/> does; the promises are the same.
-    /// </summary>
-    LoomWatchStream OpenWatches();
-
-    /// <summary>
     /// Completes once this replica has applied everything committed before the call (R1), and returns its revision
     /// then: local reads after it are linearizable.
     /// </summary>
     ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// Raises an alarm of a member, as an operator does: it stays until <see cref="DisarmAlarmAsync"/>, whatever
-    /// becomes of its cause. One that is active already stays as it is.
-    /// The active ones are in <see cref="LoomStatus.Alarms"/>. Admitted whatever alarm is active.
-    /// </summary>
-    ValueTask<AlarmResult> RaiseAlarmAsync(
-        AlarmKind kind,
-        MemberId member,
-        CancellationToken cancellationToken = default
-    );
-
-    /// <summary>Disarms an alarm. If its cause is still there, the member raises it again.</summary>
-    ValueTask<AlarmResult> DisarmAlarmAsync(
-        AlarmKind kind,
-        MemberId member,
-        CancellationToken cancellationToken = default
-    );
-
-    /// <summary>
-    /// Begins a backup of this replica: everything that it has applied, at one revision, while it goes on. With
-    /// <see cref="ReadBarrierAsync"/> before it, everything that was acknowledged until then is in it; without a quorum
-    /// a member still gives what it has. Two at a time (Overloaded). Copy the stream to its end, and verify what was
-    /// kept: <c>LoomBackup</c>.
-    /// </summary>
-    ValueTask<LoomBackupStream> OpenBackupAsync(CancellationToken cancellationToken = default);
-
     /// <summary>Leases: grant, renew, revoke, look. A key that is put with one is deleted when it ends.</summary>
-    LoomLeases Leases { get; }
+    ILoomLeases Leases { get; }
 
     /// <summary>The members of the cluster, and how they change.</summary>
-    LoomCluster Cluster { get; }
+    ILoomCluster Cluster { get; }
 
     /// <summary>Users, roles and tokens.</summary>
-    LoomAuth Auth { get; }
+    ILoomAuth Auth { get; }
+
+    /// <summary>Status, compaction, hashes, alarms and backups.</summary>
+    ILoomMaintenance Maintenance { get; }
+
+    /// <summary>Events, the audit feed, and where the time of writes went.</summary>
+    ILoomDiagnostics Diagnostics { get; }
 
     /// <summary>
     /// The same store as a caller may use it: every call on the view is made, and judged, as this identity.
-    /// <see cref="Status"/> is not judged: a server that shows it to its callers asks
-    /// <see cref="LoomAuth.RequireUserAsync"/> first.
+    /// <see cref="ILoomReplica.Status"/> is not judged: a server that shows it to its callers asks
+    /// <see cref="ILoomAuth.RequireUserAsync"/> first.
     /// The view costs next to nothing and owns nothing: disposing of it does nothing.
     /// Make one per request of the caller. A view whose token was good once goes on when the token's time is over, so
     /// that a long wait or watch can end well; it ends with the user, the password or authentication.
@@ -217,7 +148,4 @@ public interface ILoomStore : IAsyncDisposable
     /// store of the package Loom.Testing, whose clock the test moves. It can be read before the store is open.
     /// </summary>
     TimeProvider Time { get; }
-
-    /// <summary>A consistent picture of this replica.</summary>
-    LoomStatus Status { get; }
 }

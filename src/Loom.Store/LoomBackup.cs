@@ -51,7 +51,7 @@ public static partial class LoomBackup
     public static IReadOnlyList<LoomBackupFile> List(string directory) => BackupListing.Of(directory);
 
     /// <summary>
-    /// Writes a backup (<see cref="ILoomStore.OpenBackupAsync"/>, or what came of one) to PATH.part, flushes it, reads
+    /// Writes a backup (<see cref="ILoomMaintenance.OpenBackupAsync"/>, or what came of one) to PATH.part, flushes it, reads
     /// it back whole and verifies it, and only then gives it its name, durably.
     /// If anything fails there is no new file of that name, and an old one is still there.
     /// </summary>
@@ -95,7 +95,7 @@ public static partial class LoomBackup
     /// Copies a backup to a stream, such as a pipe, and verifies it on the way. It holds one chunk in memory, and writes
     /// no file. The report's path is "-". If it throws, the caller must discard what the destination has got.
     /// </summary>
-    /// <param name="source"><see cref="ILoomStore.OpenBackupAsync"/>, or what came of one.</param>
+    /// <param name="source"><see cref="ILoomMaintenance.OpenBackupAsync"/>, or what came of one.</param>
     /// <param name="destination">It is flushed and stays open. Making it durable is up to the caller.</param>
     /// <param name="keys">The newest one encrypts. Null: the copy is not encrypted.</param>
     /// <param name="cancellationToken">Ends it.</param>

@@ -11,7 +11,7 @@ namespace Loom.Store;
 /// meanwhile. It keeps history that compaction would free, for ten minutes at most, and one of two places: dispose of
 /// it soon. What was read of one that was not read to its end is no backup.
 /// </summary>
-public sealed class LoomBackupStream : Stream
+internal sealed class LoomBackupStream : Stream
 {
     private readonly BackupWriter writer;
     private ReadOnlyMemory<byte> piece;

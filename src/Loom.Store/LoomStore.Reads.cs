@@ -125,9 +125,7 @@ public sealed partial class LoomStore
 
         OperationResult[] results =
         [
-            .. transaction.Success.Select(read => new RangeOperationResult(
-                reads.Range(this, ((RangeOperation)read).Query)
-            )),
+            .. transaction.Success.Select(read => reads.Range(this, ((RangeOperation)read).Query)),
         ];
         return new TransactionResult
         {

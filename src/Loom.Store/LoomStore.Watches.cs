@@ -34,8 +34,11 @@ public sealed partial class LoomStore
         );
     }
 
-    /// <inheritdoc/>
-    public LoomWatchStream OpenWatches()
+    /// <summary>
+    /// A stream for many watches with one reader. It costs a watch less than
+    /// <see cref="WatchAsync(WatchQuery, CancellationToken)"/> does; the promises are the same.
+    /// </summary>
+    internal LoomWatchStream OpenWatches()
     {
         CallerAccess caller = Access;
         LoomStateMachine machine = caller.Replica.Machine;

@@ -13,13 +13,14 @@ namespace Loom.Store;
 /// caller may, and the <see cref="StoreReplica"/> to do it. The store of another identity (<see cref="As"/>) is one
 /// more of this class over the same replica.
 /// </remarks>
-public sealed partial class LoomStore : ILoomStore
+public sealed partial class LoomStore : ILoomReplica
 {
     // Null only in a host that made the store for its services and has not opened the replica yet.
     private CallerAccess? access;
     private LoomLeases? leases;
     private LoomAuth? auth;
     private LoomCluster? cluster;
+    private LoomMaintenance? maintenance;
 
     /// <summary>
     /// A store for the services of a host, which are made before the replica is opened. Until <see cref="Open"/> each
@@ -51,13 +52,19 @@ public sealed partial class LoomStore : ILoomStore
 #endif
 
     /// <inheritdoc/>
-    public LoomLeases Leases => leases ??= new LoomLeases(Access);
+    public ILoomLeases Leases => leases ??= new LoomLeases(Access);
 
     /// <inheritdoc/>
-    public LoomAuth Auth => auth ??= new LoomAuth(Access);
+    public ILoomAuth Auth => auth ??= new LoomAuth(Access);
 
     /// <inheritdoc/>
-    public LoomCluster Cluster => cluster ??= new LoomCluster(Access);
+    public ILoomCluster Cluster => cluster ??= new LoomCluster(Access);
+
+    /// <inheritdoc/>
+    public ILoomMaintenance Maintenance => maintenance ??= new LoomMaintenance(Access);
+
+    /// <inheritdoc/>
+    public ILoomDiagnostics Diagnostics => new LoomDiagnostics(Access);
 
     /// <inheritdoc/>
     public LoomStatus Status => Replica.Status;
@@ -80,7 +87,10 @@ public sealed partial class LoomStore : ILoomStore
     private CallerAccess Access => Volatile.Read(ref access) ?? throw Faults.NotOpen();
 
     /// <inheritdoc/>
-    public ILoomStore As(LoomIdentity identity)
+    ILoomStore ILoomStore.As(LoomIdentity identity) => As(identity);
+
+    /// <inheritdoc/>
+    public ILoomReplica As(LoomIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(identity);
         return new LoomStore(Access.As(identity));

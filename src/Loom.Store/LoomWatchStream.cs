@@ -8,7 +8,7 @@ namespace Loom.Store;
 /// thread; one caller at a time reads. A slow reader delays no other: what does not fit into its bounded buffers
 /// is read from the history when it comes to it. Dispose of it, or its watches stay.
 /// </summary>
-public sealed class LoomWatchStream : IAsyncDisposable, IWatcherOwner
+internal sealed class LoomWatchStream : IAsyncDisposable, IWatcherOwner
 {
     // Bytes of events that may wait for the reader of one stream, all its watches together; what several of them wait
     // for is there once, and counts once and a little for each of them.

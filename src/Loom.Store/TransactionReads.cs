@@ -127,7 +127,7 @@ internal sealed class TransactionReads(ILoomStore store)
         isFetching = true;
         try
         {
-            return source.Range(query);
+            return source.RangeNow(query);
         }
         finally
         {

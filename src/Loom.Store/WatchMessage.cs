@@ -5,4 +5,4 @@ namespace Loom.Store;
 /// asked for).</param>
 /// <param name="Batch">Events, or a mark of progress; null: the watch has ended.</param>
 /// <param name="End">Why the watch has ended; null: it has not.</param>
-public sealed record WatchMessage(long? Watch, WatchBatch? Batch, LoomException? End = null);
+internal sealed record WatchMessage(long? Watch, WatchBatch? Batch, LoomException? End = null);

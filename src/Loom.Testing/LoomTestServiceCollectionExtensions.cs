@@ -40,7 +40,7 @@ public static class LoomTestServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(process);
         ServiceDescriptor? added = services.LastOrDefault(service =>
-            service.ServiceType == typeof(ILoomStore) && Equals(service.ServiceKey, name)
+            service.ServiceType == typeof(ILoomReplica) && Equals(service.ServiceKey, name)
         );
         ServiceDescriptor timed = added switch
         {
@@ -61,9 +61,9 @@ public static class LoomTestServiceCollectionExtensions
     }
 
     /// <summary>The host makes its services before it opens the store, and they may keep the clock that they find.</summary>
-    private static ILoomStore WithClockOf(LoomTestProcess process, object store)
+    private static ILoomReplica WithClockOf(LoomTestProcess process, object store)
     {
         (store as LoomStore)?.TimeBeforeOpen = process.Store.Time;
-        return (ILoomStore)store;
+        return (ILoomReplica)store;
     }
 }

@@ -111,7 +111,7 @@ internal sealed class ClosingTests
 
         // The applier trims the first few keys itself; the pump meets the failure.
         records.FailsOffTheAppliersThread = true;
-        await store.CompactAsync(new Revision(machine.Revision));
+        await store.Maintenance.CompactAsync(new Revision(machine.Revision));
         Assert.That(() => log.Lines, Has.Count.EqualTo(1).After(60_000, 10));
         await store.DisposeAsync();
         Assert.That(node.Status.Role, Is.EqualTo(NodeRole.Stopped));

@@ -12,7 +12,7 @@ internal sealed class DisposedStoreTests
     private static readonly byte[] Key = "a"u8.ToArray();
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
-    private static readonly Dictionary<string, Func<ILoomStore, Task>> Calls = new()
+    private static readonly Dictionary<string, Func<ILoomReplica, Task>> Calls = new()
     {
         ["get"] = store => Task.FromResult(store.Get(Key)),
         ["try get"] = store => Task.FromResult(store.TryGet(Key, new ArrayBufferWriter<byte>(), out _)),
@@ -24,10 +24,10 @@ internal sealed class DisposedStoreTests
         ["reading transaction"] = store => store.TransactAsync(t => t.Get(Key)).AsTask(),
         ["watch"] = store => Task.FromResult(store.WatchAsync(KeyRange.All)),
         ["watches"] = store => Task.FromResult(store.OpenWatches()),
-        ["compact"] = store => store.CompactAsync(new Revision(1)).AsTask(),
-        ["hash"] = store => store.HashAsync().AsTask(),
-        ["backup"] = store => store.OpenBackupAsync().AsTask(),
-        ["transfer"] = store => store.TransferLeadershipAsync().AsTask(),
+        ["compact"] = store => store.Maintenance.CompactAsync(new Revision(1)).AsTask(),
+        ["hash"] = store => store.Maintenance.HashAsync().AsTask(),
+        ["backup"] = store => store.Maintenance.OpenBackupAsync().AsTask(),
+        ["transfer"] = store => store.Cluster.TransferLeadershipAsync().AsTask(),
         ["grant"] = store => store.Leases.GrantAsync(Patience).AsTask(),
         ["renew"] = store => store.Leases.KeepAliveAsync(1).AsTask(),
         ["role"] = store => store.Auth.AddRoleAsync("team").AsTask(),
@@ -39,10 +39,10 @@ internal sealed class DisposedStoreTests
     public async Task The_store_throws_ObjectDisposedException_and_a_view_says_that_the_member_has_stopped()
     {
         LoomStore store = ImmediateNode.OpenStore();
-        ILoomStore view = store.As(LoomIdentity.Anonymous);
+        ILoomReplica view = store.As(LoomIdentity.Anonymous);
         await store.DisposeAsync();
 
-        foreach ((string name, Func<ILoomStore, Task> call) in Calls)
+        foreach ((string name, Func<ILoomReplica, Task> call) in Calls)
         {
             await Assert.ThatAsync(() => call(store), Throws.InstanceOf<ObjectDisposedException>(), name);
             await Assert.ThatAsync(

@@ -80,7 +80,7 @@ internal sealed class EmbeddingSampleTests
         await store.Auth.EnableAsync(ct);
 
         AuthToken token = await store.Auth.AuthenticateAsync("ann", "another password", ct); // counts on every member
-        ILoomStore ann = store.As(LoomIdentity.OfToken(token.Text)); // what her request may do, and nothing else
+        ILoomReplica ann = store.As(LoomIdentity.OfToken(token.Text)); // what her request may do, and nothing else
         await ann.PutAsync("team/a", "1", ct);
         // end
 
@@ -136,7 +136,7 @@ internal sealed class EmbeddingSampleTests
 
             using IHost host = builder.Build();
             await host.StartAsync(ct);
-            ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+            ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
             DateTime until = DateTime.UtcNow.AddSeconds(60);
             while (store.Get("jobs/cleanup/last"u8.ToArray()) is null && DateTime.UtcNow < until)
             {

@@ -43,7 +43,7 @@ internal sealed class LargeValueTests
                 // So that large values came through the member that leads and through one that passes them on. The
                 // other's own callers may write 1.5 MiB only.
                 LoomStore leader = stores.First(store => store.Status.Raft.Role == NodeRole.Leader);
-                await leader.TransferLeadershipAsync(stores[leader == stores[0] ? 1 : 0].Status.Raft.MemberId);
+                await leader.Cluster.TransferLeadershipAsync(stores[leader == stores[0] ? 1 : 0].Status.Raft.MemberId);
             }
 
             at = await stores[0].PutAsync(Hot, Value(i));
@@ -56,7 +56,7 @@ internal sealed class LargeValueTests
         await RequireAsync(stores, at);
 
         // What is needed of the old record files is moved, pieces too, and the rest is given back.
-        await stores[1].CompactAsync(at, physical: true);
+        await stores[1].Maintenance.CompactAsync(at, physical: true);
         at = await stores[0].PutAsync(Hot, Value(10));
         for (long until = Environment.TickCount64 + 60_000; stores[1].Status.SizeBytes > 70 << 20; await Task.Delay(50))
         {
@@ -65,7 +65,7 @@ internal sealed class LargeValueTests
 
         await RequireAsync(stores, at);
         string backup = Path.Combine(root, "backup");
-        await using (LoomBackupStream stream = await stores[2].OpenBackupAsync())
+        await using (Stream stream = await stores[2].Maintenance.OpenBackupAsync())
         {
             await LoomBackup.SaveAsync(stream, backup);
         }
@@ -135,7 +135,10 @@ internal sealed class LargeValueTests
         stores[2] = await LoomStore.OpenAsync(OptionsOf(members, 2, KeepLittle));
         await stores[2].ReadBarrierAsync();
         await RequireAsync(stores, at);
-        Assert.That((await stores[2].HashAsync(at)).Hash, Is.EqualTo((await stores[0].HashAsync(at)).Hash));
+        Assert.That(
+            (await stores[2].Maintenance.HashAsync(at)).Hash,
+            Is.EqualTo((await stores[0].Maintenance.HashAsync(at)).Hash)
+        );
         await CloseAsync(stores);
     }
 

@@ -58,7 +58,7 @@ internal sealed class LoomAuthChangesTests
     [TestCase(false)]
     public async Task A_watch_ends_with_the_user_who_began_it(bool byToken)
     {
-        ILoomStore ann = byToken ? await LoginAsync("ann") : store.As(LoomIdentity.OfUser("ann"));
+        ILoomReplica ann = byToken ? await LoginAsync("ann") : store.As(LoomIdentity.OfUser("ann"));
         await using LoomWatchStream watches = ann.OpenWatches();
         watches.Add(1, new WatchQuery(KeyRange.Prefix("a/")));
         await store.Auth.AddRoleAsync("unrelated");
@@ -87,7 +87,7 @@ internal sealed class LoomAuthChangesTests
     [Test]
     public async Task A_watch_ends_when_its_user_gets_another_password()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         await using LoomWatchStream watches = ann.OpenWatches();
         watches.Add(1, new WatchQuery(KeyRange.Prefix("a/")));
         await store.Auth.ChangePasswordAsync("ann", "other");
@@ -102,7 +102,7 @@ internal sealed class LoomAuthChangesTests
     [Test]
     public async Task A_read_ends_though_users_change_at_each_look()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         int changes = 0;
         time.Hook = () =>
         {
@@ -167,7 +167,7 @@ internal sealed class LoomAuthChangesTests
             await holder;
         }
 
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await ann.PutAsync(B("a/l"), B("v"), lease);
         Assert.That((await ann.Leases.ListAsync()).Ids, Is.EqualTo(new[] { lease }));
@@ -184,7 +184,7 @@ internal sealed class LoomAuthChangesTests
         await store.Auth.DeleteUserAsync("root");
         await store.Auth.AddUserAsync("root", null);
         await store.Auth.GrantRoleAsync("root", "root");
-        LoomAuth anonymous = store.As(LoomIdentity.Anonymous).Auth;
+        ILoomAuth anonymous = store.As(LoomIdentity.Anonymous).Auth;
         LoomException refused = (await Assert.ThrowsAsync<LoomException>(async () => await anonymous.EnableAsync()))!;
         Assert.That(refused.Code, Is.EqualTo(LoomErrorCode.InvalidRequest));
         Assert.That(refused.Message, Does.Contain("has a password"));
@@ -206,15 +206,15 @@ internal sealed class LoomAuthChangesTests
     public async Task A_former_root_is_refused_by_a_member_that_is_behind()
     {
         foreach (
-            Func<ILoomStore, Task> call in (Func<ILoomStore, Task>[])
+            Func<ILoomReplica, Task> call in (Func<ILoomReplica, Task>[])
                 [
-                    async ops => await ops.TransferLeadershipAsync(),
-                    async ops => await ops.HashAsync(),
-                    async ops => await (await ops.OpenBackupAsync()).DisposeAsync(),
+                    async ops => await ops.Cluster.TransferLeadershipAsync(),
+                    async ops => await ops.Maintenance.HashAsync(),
+                    async ops => await (await ops.Maintenance.OpenBackupAsync()).DisposeAsync(),
                 ]
         )
         {
-            ILoomStore ops = await LoginAsync("ops");
+            ILoomReplica ops = await LoginAsync("ops");
             node.Fault = _ =>
             {
                 node.Fault = null;
@@ -232,14 +232,14 @@ internal sealed class LoomAuthChangesTests
     [Test]
     public async Task A_member_without_a_quorum_gives_root_its_backup()
     {
-        ILoomStore root = await LoginAsync("root");
+        ILoomReplica root = await LoginAsync("root");
         int calls = 0;
         node.Fault = _ => calls++ == 0 ? new RaftException(RaftErrorCode.NoQuorum, "nobody is heard") : null;
-        await (await root.OpenBackupAsync()).DisposeAsync();
+        await (await root.Maintenance.OpenBackupAsync()).DisposeAsync();
         Assert.That(calls, Is.EqualTo(3), "a barrier, the state as it is, and the note for the audit feed");
     }
 
-    private async Task<ILoomStore> LoginAsync(string user) =>
+    private async Task<ILoomReplica> LoginAsync(string user) =>
         store.As(LoomIdentity.OfToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
 
     private static byte[] B(string text) => Encoding.UTF8.GetBytes(text);

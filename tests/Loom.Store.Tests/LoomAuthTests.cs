@@ -43,7 +43,7 @@ internal sealed class LoomAuthTests
     public async Task The_embedding_process_may_do_everything_and_a_caller_what_his_roles_permit()
     {
         await store.PutAsync(B("b/1"), B("y"));
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         await ann.PutAsync(B("a/2"), B("v"));
         Assert.That(ann.Get(B("a/2"))!.Value.ToArray(), Is.EqualTo(B("v")));
         Assert.That(
@@ -58,15 +58,15 @@ internal sealed class LoomAuthTests
             () => ann.Get(B("b/1")),
             Throws.TypeOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
         );
-        ILoomStore root = await LoginAsync("root");
+        ILoomReplica root = await LoginAsync("root");
         await root.PutAsync(B("b/1"), B("z"));
-        await root.CompactAsync(new Revision(3));
+        await root.Maintenance.CompactAsync(new Revision(3));
     }
 
     [Test]
     public async Task A_buffer_gets_only_what_the_caller_may_read()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         ArrayBufferWriter<byte> value = new();
         Assert.That(
             () => ann.TryGet(B("b/1"), value, out _),
@@ -83,7 +83,7 @@ internal sealed class LoomAuthTests
     {
         long before = node.Proposals;
         foreach (
-            (ILoomStore caller, LoomErrorCode code) in (IEnumerable<(ILoomStore, LoomErrorCode)>)
+            (ILoomReplica caller, LoomErrorCode code) in (IEnumerable<(ILoomReplica, LoomErrorCode)>)
                 [
                     (store.As(LoomIdentity.Anonymous), LoomErrorCode.AuthenticationRequired),
                     (store.As(LoomIdentity.OfToken("abcdefghijklmnop.3")), LoomErrorCode.InvalidToken),
@@ -97,8 +97,8 @@ internal sealed class LoomAuthTests
             Assert.That((await caller.Leases.KeepAliveAsync(3)).Lives, Is.False);
             await RefusedAsync(() => caller.Auth.ListUsersAsync(), code);
             await RefusedAsync(() => caller.ReadBarrierAsync(), code);
-            await RefusedAsync(() => caller.HashAsync(), code);
-            await RefusedAsync(() => caller.OpenBackupAsync(), code);
+            await RefusedAsync(() => caller.Maintenance.HashAsync(), code);
+            await RefusedAsync(() => caller.Maintenance.OpenBackupAsync(), code);
         }
 
         Assert.That(node.Proposals, Is.EqualTo(before));
@@ -113,7 +113,7 @@ internal sealed class LoomAuthTests
         await store.Auth.AddRoleAsync("w");
         await store.Auth.GrantPermissionAsync("w", new Permission(PermissionKind.Write, KeyRange.Single(B("w"))));
         await store.Auth.GrantRoleAsync("ann", "w");
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         PutOperation own = new(B("a/1"), B("v"));
         PutOperation foreign = new(B("b/1"), B("v"));
         await DeniedAsync(() => ann.TransactAsync(new Transaction([], [own], [foreign])));
@@ -171,11 +171,11 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task A_renewal_needs_the_id_of_the_lease_and_no_token()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await store.PutAsync(B("b/l"), B("v"), lease);
         foreach (
-            ILoomStore caller in (ILoomStore[])
+            ILoomReplica caller in (ILoomReplica[])
                 [
                     ann,
                     store.As(LoomIdentity.Anonymous),
@@ -196,7 +196,7 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task A_lease_needs_writing_on_all_its_keys()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         long lease = (await ann.Leases.GrantAsync(TimeSpan.FromSeconds(60))).Id;
         await ann.PutAsync(B("a/l"), B("v"), lease);
         Assert.That((await ann.Leases.KeepAliveAsync(lease)).Lives, Is.True);
@@ -214,7 +214,7 @@ internal sealed class LoomAuthTests
             Is.True,
             "without its keys it tells nothing of them"
         );
-        ILoomStore root = await LoginAsync("root");
+        ILoomReplica root = await LoginAsync("root");
         Assert.That((await root.Leases.KeepAliveAsync(lease)).Lives, Is.True);
         Assert.That((await root.Leases.ListAsync()).Ids, Is.EqualTo(new[] { lease }));
         await root.Leases.RevokeAsync(lease);
@@ -229,7 +229,7 @@ internal sealed class LoomAuthTests
     {
         await store.Auth.AddUserAsync("bob", Password);
         await store.Auth.GrantRoleAsync("bob", "writer");
-        ILoomStore ann = await LoginAsync("ann"),
+        ILoomReplica ann = await LoginAsync("ann"),
             bob = await LoginAsync("bob");
         long[] leases =
         [
@@ -254,15 +254,15 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task What_is_root_s_is_denied_to_others()
     {
-        ILoomStore ann = await LoginAsync("ann");
-        await DeniedAsync(() => ann.CompactAsync(new Revision(2)));
-        await DeniedAsync(() => ann.HashAsync());
-        await DeniedAsync(() => ann.OpenBackupAsync());
-        await DeniedAsync(() => ann.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
-        await DeniedAsync(() => ann.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
+        ILoomReplica ann = await LoginAsync("ann");
+        await DeniedAsync(() => ann.Maintenance.CompactAsync(new Revision(2)));
+        await DeniedAsync(() => ann.Maintenance.HashAsync());
+        await DeniedAsync(() => ann.Maintenance.OpenBackupAsync());
+        await DeniedAsync(() => ann.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
+        await DeniedAsync(() => ann.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(1)));
         await DeniedAsync(async () =>
         {
-            await ann.TransferLeadershipAsync();
+            await ann.Cluster.TransferLeadershipAsync();
             return 0;
         });
         await DeniedAsync(() => ann.Auth.StatusAsync());
@@ -295,7 +295,7 @@ internal sealed class LoomAuthTests
         await timed.Auth.GrantRoleAsync("root", "root");
         await timed.Auth.EnableAsync();
         LoomIdentity shown = LoomIdentity.OfToken((await timed.Auth.AuthenticateAsync("root", Password)).Text);
-        ILoomStore call = timed.As(shown);
+        ILoomReplica call = timed.As(shown);
         await using LoomWatchStream watches = call.OpenWatches();
         watches.Add(1, new WatchQuery(KeyRange.Single(B("a"))));
         time.Advance(TimeSpan.FromHours(1));
@@ -314,7 +314,7 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task A_token_lives_through_changes_and_ends_with_its_password()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         await store.Auth.AddUserAsync("bob", null);
         await ann.PutAsync(B("a/1"), B("v"));
         await store.Auth.RevokeRoleAsync("ann", "writer");
@@ -385,7 +385,7 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task An_open_watch_ends_when_its_permission_is_taken_away()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         await using LoomWatchStream watches = ann.OpenWatches();
         Assert.That(
             () => watches.Add(1, new WatchQuery(KeyRange.Single(B("b/1")))),
@@ -411,7 +411,7 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task A_write_that_meets_a_change_of_users_is_judged_again()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         bool changed = false;
         node.Fault = write =>
         {
@@ -449,7 +449,7 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task A_read_never_shows_what_was_written_while_it_was_forbidden()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         using CancellationTokenSource stop = new(TimeSpan.FromSeconds(2));
         Task<(int Seen, int Denied)>[] readers =
         [
@@ -498,7 +498,7 @@ internal sealed class LoomAuthTests
     [Test]
     public async Task A_member_that_serves_no_read_still_knows_who_may_see_its_status()
     {
-        ILoomStore ann = await LoginAsync("ann");
+        ILoomReplica ann = await LoginAsync("ann");
         store.Replica.Machine.Condemn();
         await ann.Auth.RequireUserAsync();
         await RefusedAsync(
@@ -525,11 +525,11 @@ internal sealed class LoomAuthTests
         await store.ReadBarrierAsync();
         bool hasState = false;
         store.Replica.Machine.HasState = () => hasState;
-        ILoomStore anybody = store.As(LoomIdentity.Anonymous);
+        ILoomReplica anybody = store.As(LoomIdentity.Anonymous);
         await RefusedAsync(() => NothingAsync(anybody.Auth.RequireRootAsync()), LoomErrorCode.StateAwaited);
         await RefusedAsync(() => anybody.Auth.AddUserAsync("x", Password), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.HashAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.OpenBackupAsync(), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anybody.Maintenance.HashAsync(), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anybody.Maintenance.OpenBackupAsync(), LoomErrorCode.StateAwaited);
         await RefusedAsync(() => anybody.Auth.ListUsersAsync(), LoomErrorCode.StateAwaited);
         await anybody.Auth.RequireUserAsync();
         hasState = true;
@@ -544,7 +544,7 @@ internal sealed class LoomAuthTests
         return 0;
     }
 
-    private async Task<ILoomStore> LoginAsync(string user) =>
+    private async Task<ILoomReplica> LoginAsync(string user) =>
         store.As(LoomIdentity.OfToken((await store.Auth.AuthenticateAsync(user, Password)).Text));
 
     private static Task DeniedAsync<T>(Func<ValueTask<T>> call, string why = "") =>

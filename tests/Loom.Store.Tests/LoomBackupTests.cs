@@ -141,10 +141,10 @@ internal sealed class LoomBackupTests
         {
             await Task.Delay(30);
             string name = $"{file}-{round}";
-            await using LoomBackupStream backup = await store.OpenBackupAsync();
+            await using LoomBackupStream backup = (LoomBackupStream)await store.Maintenance.OpenBackupAsync();
             LoomBackupReport report = await LoomBackup.SaveAsync(new Slow(backup), name);
             Assert.That(report.Revision, Is.EqualTo(backup.Revision));
-            HashResult there = await store.HashAsync(backup.Revision);
+            HashResult there = await store.Maintenance.HashAsync(backup.Revision);
             Assert.That(
                 RestoredState.HashOf(name, there.HashRevision.Number),
                 Is.EqualTo(there.Hash),
@@ -163,14 +163,14 @@ internal sealed class LoomBackupTests
             new LoomOptions { DataDirectory = Path.Combine(root, "data"), RecordIndexBytes = 1 << 20 }
         );
         await store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
-        LoomBackupStream first = await store.OpenBackupAsync(),
-            second = await store.OpenBackupAsync();
+        LoomBackupStream first = (LoomBackupStream)await store.Maintenance.OpenBackupAsync(),
+            second = (LoomBackupStream)await store.Maintenance.OpenBackupAsync();
         Assert.That(
-            (await Assert.ThrowsAsync<LoomException>(async () => await store.OpenBackupAsync()))!.Code,
+            (await Assert.ThrowsAsync<LoomException>(async () => await store.Maintenance.OpenBackupAsync()))!.Code,
             Is.EqualTo(LoomErrorCode.Overloaded)
         );
         await first.DisposeAsync();
-        await (await store.OpenBackupAsync()).DisposeAsync();
+        await (await store.Maintenance.OpenBackupAsync()).DisposeAsync();
         await second.DisposeAsync();
     }
 

@@ -56,7 +56,7 @@ internal sealed class LoomDirectoryTests
             theirs = Path.Combine(root, "theirs");
         await using (LoomStore store = await OpenAsync())
         {
-            await using Stream archive = await store.OpenBackupAsync();
+            await using Stream archive = await store.Maintenance.OpenBackupAsync();
             await LoomBackup.SaveAsync(archive, file);
         }
 

@@ -317,7 +317,7 @@ internal sealed class LoomLeasesTests
         await store.Leases.KeepAliveAsync(1);
         await store.Leases.RevokeAsync(1);
         await store.DeleteAsync(KeyRange.All);
-        await store.CompactAsync(new Revision(2));
+        await store.Maintenance.CompactAsync(new Revision(2));
         Assert.That((node.Proposals, node.Reserved), Is.EqualTo((6, 4)));
     }
 
@@ -326,16 +326,16 @@ internal sealed class LoomLeasesTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 1);
-        await store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
         Assert.That(
             async () => await store.Leases.GrantAsync(TimeSpan.FromSeconds(60)),
             Refused(LoomErrorCode.NoSpace)
         );
         Assert.That((await store.Leases.KeepAliveAsync(1)).Lives, Is.True);
-        await store.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
+        await store.Maintenance.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
         Assert.That((await store.Leases.KeepAliveAsync(1)).Lives, Is.True, "or all would be due when it is disarmed");
         Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.CorruptAlarm));
-        await store.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
+        await store.Maintenance.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
         await store.Leases.RevokeAsync(1);
     }
 

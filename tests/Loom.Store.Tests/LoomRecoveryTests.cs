@@ -40,8 +40,8 @@ internal sealed class LoomRecoveryTests
         {
             await FillAsync(store, 90, 210);
             await store.DeleteAsync(KeyRange.Single(BitConverter.GetBytes(7)));
-            await store.CompactAsync(new Revision(100));
-            hash = await store.HashAsync();
+            await store.Maintenance.CompactAsync(new Revision(100));
+            hash = await store.Maintenance.HashAsync();
             MemberFiles.Copy(data, data + "-copy");
         }
 
@@ -55,7 +55,7 @@ internal sealed class LoomRecoveryTests
         Assert.That(MemberFiles.Describe(data), Is.EqualTo(before), "a byte, a name or a time has changed");
         Assert.That(report.Epoch, Is.EqualTo(1));
         await using LoomStore recovered = await OpenAsync(made);
-        Assert.That(await recovered.HashAsync(), Is.EqualTo(hash));
+        Assert.That(await recovered.Maintenance.HashAsync(), Is.EqualTo(hash));
         Assert.That(recovered.Status.Epoch, Is.EqualTo(1));
     }
 
@@ -100,7 +100,7 @@ internal sealed class LoomRecoveryTests
         await using (LoomStore store = await OpenAsync(data))
         {
             await FillAsync(store, 0, 5);
-            await using Stream archive = await store.OpenBackupAsync();
+            await using Stream archive = await store.Maintenance.OpenBackupAsync();
             await LoomBackup.SaveAsync(archive, file);
             await FillAsync(store, 5, 10);
         }

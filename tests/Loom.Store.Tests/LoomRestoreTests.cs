@@ -30,8 +30,8 @@ internal sealed class LoomRestoreTests
         await using (LoomStore old = await OpenAsync(One("old")))
         {
             await FillAsync(old);
-            hash = await old.HashAsync();
-            older = await old.HashAsync(new Revision(old.Status.Revision.Number - 20));
+            hash = await old.Maintenance.HashAsync();
+            older = await old.Maintenance.HashAsync(new Revision(old.Status.Revision.Number - 20));
             await BackUpAsync(old);
         }
 
@@ -41,8 +41,8 @@ internal sealed class LoomRestoreTests
             Has.Property("WouldStart").True.And.Property("Damage").Empty
         );
         await using LoomStore restored = await OpenAsync(One("new"));
-        Assert.That(await restored.HashAsync(), Is.EqualTo(hash));
-        Assert.That((await restored.HashAsync(older.HashRevision)).Hash, Is.EqualTo(older.Hash));
+        Assert.That(await restored.Maintenance.HashAsync(), Is.EqualTo(hash));
+        Assert.That((await restored.Maintenance.HashAsync(older.HashRevision)).Hash, Is.EqualTo(older.Hash));
         Assert.That(
             restored.Status,
             Has.Property("Epoch")
@@ -65,8 +65,8 @@ internal sealed class LoomRestoreTests
             await FillAsync(old);
             await BackUpAsync(old);
             pairs = Pairs(old);
-            await old.CompactAsync(old.Status.Revision);
-            hash = await old.HashAsync();
+            await old.Maintenance.CompactAsync(old.Status.Revision);
+            hash = await old.Maintenance.HashAsync();
         }
 
         LoomRestoreReport report = LoomBackup.Restore(file, One("new"));
@@ -80,7 +80,7 @@ internal sealed class LoomRestoreTests
             "keys, values, create and mod revisions, versions, leases"
         );
         Assert.That(
-            (await restored.HashAsync()).Hash,
+            (await restored.Maintenance.HashAsync()).Hash,
             Is.EqualTo(hash.Hash),
             "what a compaction at the backup's revision leaves"
         );
@@ -142,7 +142,7 @@ internal sealed class LoomRestoreTests
         await using (LoomStore old = await OpenAsync(One("old")))
         {
             await old.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
-            await old.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
+            await old.Maintenance.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
             await BackUpAsync(old);
         }
 
@@ -240,7 +240,7 @@ internal sealed class LoomRestoreTests
 
     private async Task BackUpAsync(LoomStore store)
     {
-        await using LoomBackupStream backup = await store.OpenBackupAsync();
+        await using Stream backup = await store.Maintenance.OpenBackupAsync();
         await LoomBackup.SaveAsync(backup, file);
     }
 
@@ -273,7 +273,7 @@ internal sealed class LoomRestoreTests
 
             if (i == 300)
             {
-                await store.CompactAsync(new Revision(200));
+                await store.Maintenance.CompactAsync(new Revision(200));
             }
         }
     }

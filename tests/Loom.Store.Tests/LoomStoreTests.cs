@@ -57,7 +57,7 @@ internal sealed class LoomStoreTests
         {
             Assert.That(created.Succeeded, Is.True);
             Assert.That(again.Succeeded, Is.False);
-            Assert.That(((RangeOperationResult)again.Results[0]).Result.Pairs[0].Value.ToArray(), Is.EqualTo(A));
+            Assert.That(((RangeResult)again.Results[0]).Pairs[0].Value.ToArray(), Is.EqualTo(A));
             Assert.That(third.Succeeded, Is.True);
             Assert.That(third.Revision, Is.EqualTo(new Revision(3)));
             Assert.That(third.Results, Has.Count.EqualTo(2));
@@ -154,12 +154,18 @@ internal sealed class LoomStoreTests
             async () => await store.PutAsync(new PutOperation(A, default) { IgnoreValue = true }),
             Refused(LoomErrorCode.KeyNotFound)
         );
-        Assert.That(async () => await store.CompactAsync(new Revision(5)), Refused(LoomErrorCode.FutureRevision));
+        Assert.That(
+            async () => await store.Maintenance.CompactAsync(new Revision(5)),
+            Refused(LoomErrorCode.FutureRevision)
+        );
         Assert.That(
             () => store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(5) }),
             Refused(LoomErrorCode.FutureRevision)
         );
-        Assert.That(async () => await store.HashAsync(new Revision(5)), Refused(LoomErrorCode.FutureRevision));
+        Assert.That(
+            async () => await store.Maintenance.HashAsync(new Revision(5)),
+            Refused(LoomErrorCode.FutureRevision)
+        );
     }
 
     [Test]
@@ -171,7 +177,10 @@ internal sealed class LoomStoreTests
             await store.PutAsync(BitConverter.GetBytes(i % 1500), A);
         }
 
-        Assert.That(await store.CompactAsync(new Revision(3000), physical: true), Is.EqualTo(new Revision(3001)));
+        Assert.That(
+            await store.Maintenance.CompactAsync(new Revision(3000), physical: true),
+            Is.EqualTo(new Revision(3001))
+        );
         Assert.That(
             () => store.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(2999) }),
             Refused(LoomErrorCode.Compacted)
@@ -302,7 +311,7 @@ internal sealed class LoomStoreTests
     public async Task Transfer_without_a_target_names_the_fix()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        Assert.That(async () => await store.TransferLeadershipAsync(), Refused(LoomErrorCode.BadMember));
+        Assert.That(async () => await store.Cluster.TransferLeadershipAsync(), Refused(LoomErrorCode.BadMember));
     }
 
     [Test]

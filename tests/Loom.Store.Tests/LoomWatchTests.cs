@@ -92,7 +92,7 @@ internal sealed class LoomWatchTests
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync(A, A);
         await store.PutAsync(A, B);
-        await store.CompactAsync(new Revision(3), physical: true);
+        await store.Maintenance.CompactAsync(new Revision(3), physical: true);
         WatchCompactedException? ended = await Assert.ThrowsAsync<WatchCompactedException>(async () =>
             await TakeAsync(store.WatchAsync(KeyRange.All, new Revision(2), limit.Token), 1)
         );

@@ -28,7 +28,7 @@ internal sealed class SpaceTests
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {
             await FillAsync(store);
-            await store.CompactAsync(store.Status.Revision);
+            await store.Maintenance.CompactAsync(store.Status.Revision);
             Assert.That(RecordBytes, Is.LessThanOrEqualTo(Enough).After(60_000, 100));
 
             // The files go first, one by one, and the status says so when all are gone.
@@ -37,11 +37,11 @@ internal sealed class SpaceTests
                 Is.EqualTo(1).Within(0.15).After(60_000, 100)
             );
             Assert.That(store.Status.SizeInUseBytes, Is.EqualTo((long)Keys * Bytes).Within(15).Percent);
-            hash = await store.HashAsync();
+            hash = await store.Maintenance.HashAsync();
         }
 
         await using LoomStore again = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });
-        Assert.That(await again.HashAsync(), Is.EqualTo(hash));
+        Assert.That(await again.Maintenance.HashAsync(), Is.EqualTo(hash));
         Assert.That(again.Get(Key(Keys - 1))!.Version, Is.EqualTo(5));
     }
 
@@ -56,8 +56,8 @@ internal sealed class SpaceTests
         await using (LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }))
         {
             await FillAsync(store);
-            hash = await store.HashAsync();
-            await store.CompactAsync(store.Status.Revision);
+            hash = await store.Maintenance.HashAsync();
+            await store.Maintenance.CompactAsync(store.Status.Revision);
         }
 
         Assert.That(RecordBytes(), Is.GreaterThan(3L * Keys * Bytes));

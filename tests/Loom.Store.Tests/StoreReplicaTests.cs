@@ -13,8 +13,8 @@ internal sealed class StoreReplicaTests
     public async Task Only_the_store_of_the_embedding_process_closes_the_replica()
     {
         LoomStore store = ImmediateNode.OpenStore();
-        await using ILoomStore other = store.As(LoomIdentity.Anonymous);
-        await using (ILoomStore closed = store.As(LoomIdentity.Anonymous))
+        await using ILoomReplica other = store.As(LoomIdentity.Anonymous);
+        await using (ILoomReplica closed = store.As(LoomIdentity.Anonymous))
         {
             await closed.PutAsync(Key, Key);
         }

@@ -13,13 +13,13 @@ internal static class LibraryNode
     /// <summary>Arguments: directory, index, ports (comma separated).</summary>
     public static async Task<int> RunAsync(string[] args)
     {
-        await using ILoomStore store = await OpenAsync(args);
+        await using ILoomReplica store = await OpenAsync(args);
         await NodeConsole.ServeAsync(new LibraryConsole(store));
         return 0;
     }
 
     /// <summary>The member, with default options. Arguments: as for <see cref="RunAsync"/>.</summary>
-    public static async Task<ILoomStore> OpenAsync(string[] args)
+    public static async Task<ILoomReplica> OpenAsync(string[] args)
     {
         int index = int.Parse(args[1], CultureInfo.InvariantCulture);
         string[] ports = args[2].Split(',');
@@ -44,7 +44,7 @@ internal static class LibraryNode
         );
     }
 
-    private sealed class LibraryConsole(ILoomStore store) : INodeConsole
+    private sealed class LibraryConsole(ILoomReplica store) : INodeConsole
     {
         public bool IsLeader => store.Status.Raft.Role == NodeRole.Leader;
 

@@ -10,7 +10,7 @@ namespace Loom.Bench.Jobs;
 /// One process that embeds a member and runs jobs. One line comes in, and one goes out: the answer as JSON, or
 /// <see cref="Failed"/> and the reason.
 /// </summary>
-internal sealed class JobsNode(ILoomStore store)
+internal sealed class JobsNode(ILoomReplica store)
 {
     public const string Role = "jobs-node";
     public const string Failed = "failed: ";
@@ -23,7 +23,7 @@ internal sealed class JobsNode(ILoomStore store)
     /// <summary>Arguments: those of <see cref="LibraryNode"/>.</summary>
     public static async Task<int> RunAsync(string[] args)
     {
-        await using ILoomStore store = await LibraryNode.OpenAsync(args);
+        await using ILoomReplica store = await LibraryNode.OpenAsync(args);
         JobsNode node = new(store);
         Console.WriteLine("started");
 
@@ -44,7 +44,7 @@ internal sealed class JobsNode(ILoomStore store)
     }
 
     /// <summary>The keys of a range, counted by a linearizable read.</summary>
-    public static async Task<long> CountAsync(ILoomStore store, KeyRange range) =>
+    public static async Task<long> CountAsync(ILoomReplica store, KeyRange range) =>
         (await store.RangeAsync(new RangeQuery(range) { CountOnly = true }, ReadConsistency.Linearizable)).Count;
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

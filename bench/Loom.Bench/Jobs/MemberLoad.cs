@@ -10,7 +10,7 @@ namespace Loom.Bench.Jobs;
 internal sealed class MemberLoad
 {
     private static readonly byte[] Payload = new byte[JobLoad.PayloadBytes];
-    private readonly ILoomStore store;
+    private readonly ILoomReplica store;
     private readonly LoomJobs jobs;
     private readonly SemaphoreSlim places;
     private readonly CancellationTokenSource stopProducers = new();
@@ -20,7 +20,7 @@ internal sealed class MemberLoad
     private long enqueued;
     private long completed;
 
-    public MemberLoad(ILoomStore store, string queue, int workers, int places)
+    public MemberLoad(ILoomReplica store, string queue, int workers, int places)
     {
         this.store = store;
         this.places = new SemaphoreSlim(places);

@@ -4,7 +4,7 @@ using Loom.Store;
 namespace Loom.Bench.Jobs;
 
 /// <summary>What a member does in <see cref="TakeoverRun"/>: it holds the jobs, or it takes them over.</summary>
-internal sealed class TakeoverJobs(ILoomStore store)
+internal sealed class TakeoverJobs(ILoomReplica store)
 {
     private const string Results = "results/";
     private static readonly ParallelOptions SideBySide = new() { MaxDegreeOfParallelism = 64 };

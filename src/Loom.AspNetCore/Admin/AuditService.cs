@@ -22,7 +22,7 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
         {
             IAsyncEnumerator<AuditRecord> records = callers
                 .For(context)
-                .Cluster.AuditAsync(Query(request), ending.Token)
+                .Diagnostics.AuditAsync(Query(request), ending.Token)
                 .GetAsyncEnumerator(ending.Token);
             await using (records.ConfigureAwait(false))
             {

@@ -29,7 +29,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
     )
     {
         MembershipChange change = MemberChangeText.Read(request);
-        ILoomStore store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
         ChangeMembersResponse response = new() { ClusterToken = store.Cluster.Token };
         Raft.Configuration members;
         if (request.DryRun)

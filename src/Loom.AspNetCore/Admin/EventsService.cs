@@ -12,7 +12,7 @@ internal sealed class EventsService(Callers callers) : Events.EventsBase
     {
         IReadOnlyList<LoomEvent> events = await callers
             .For(context)
-            .Cluster.EventsAsync(UnixMicros.ToTime(request.SinceMicros), context.CancellationToken)
+            .Diagnostics.EventsAsync(UnixMicros.ToTime(request.SinceMicros), context.CancellationToken)
             .ConfigureAwait(false);
         ListEventsResponse response = new();
         response.Events.AddRange(

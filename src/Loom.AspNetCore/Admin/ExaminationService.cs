@@ -31,7 +31,7 @@ internal sealed class ExaminationService(Callers callers) : Examination.Examinat
 
     public override async Task<ExamineResponse> Examine(ExamineRequest request, ServerCallContext context)
     {
-        ILoomStore store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
         ClusterFacts facts = await GatherAsync(
                 store,
                 DoctorQuestions.Wait(request.WaitMilliseconds),
@@ -44,7 +44,7 @@ internal sealed class ExaminationService(Callers callers) : Examination.Examinat
 
     public override async Task<CollectResponse> Collect(CollectRequest request, ServerCallContext context)
     {
-        ILoomStore store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
         Task<IReadOnlyList<MemberAnswer>> metrics = store.Cluster.Questions.AskAllAsync(
             DoctorQuestions.Metrics,
             default,
@@ -52,7 +52,7 @@ internal sealed class ExaminationService(Callers callers) : Examination.Examinat
             context.CancellationToken
         );
         IReadOnlyList<LoomEvent> events = await store
-            .Cluster.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), context.CancellationToken)
+            .Diagnostics.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), context.CancellationToken)
             .ConfigureAwait(false);
         return new CollectResponse
         {
@@ -73,7 +73,7 @@ internal sealed class ExaminationService(Callers callers) : Examination.Examinat
             Text = happened.Text,
         };
 
-    private static async Task<ClusterFacts> GatherAsync(ILoomStore store, TimeSpan wait, CancellationToken stop)
+    private static async Task<ClusterFacts> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
     {
         MemberQuestions questions = store.Cluster.Questions;
         IReadOnlyList<MemberAnswer>[] answers = await Task.WhenAll(

@@ -23,7 +23,7 @@ internal static class MemberChangeText
         return change.Kind switch
         {
             "add" => MemberStep.Add(
-                id.IsNone ? LoomCluster.NewId() : id,
+                id.IsNone ? MemberId.New() : id,
                 change.Name,
                 change.Datacenter,
                 RoleOf(change.Role),

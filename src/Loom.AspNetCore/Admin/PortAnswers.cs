@@ -10,7 +10,7 @@ using Loom.Store.Inspection;
 namespace Loom.AspNetCore.Admin;
 
 /// <summary>Answers the questions about the client port, and watches its certificates. The store answers all others itself.</summary>
-internal sealed class PortAnswers(ILoomStore store, ApiSettings settings, NodeMetrics metrics, ILoggerFactory loggers)
+internal sealed class PortAnswers(ILoomReplica store, ApiSettings settings, NodeMetrics metrics, ILoggerFactory loggers)
     : IDisposable
 {
     /// <summary>Response: <see cref="Warnings"/> in UTF-8, one a line.</summary>

@@ -26,7 +26,7 @@ internal sealed class WritesService(Callers callers) : Writes.WritesBase
 
         SlowWrites slow = await callers
             .For(context)
-            .Cluster.SlowestWritesAsync(
+            .Diagnostics.SlowestWritesAsync(
                 request.Limit == 0 ? DefaultLimit : request.Limit,
                 within == TimeSpan.Zero ? null : within,
                 context.CancellationToken

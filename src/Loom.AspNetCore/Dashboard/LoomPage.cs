@@ -23,14 +23,14 @@ internal sealed class LoomPage
     private readonly RequestRoom requests;
     private readonly AnswerRoom answers;
     private readonly Callers callers;
-    private readonly ILoomStore anonymous;
+    private readonly ILoomReplica anonymous;
     private readonly PageGuard guard;
     private readonly PageStream stream;
     private readonly PageLogin login;
     private readonly PageLists lists;
     private readonly PageActions actions;
 
-    private LoomPage(IServiceProvider services, ILoomStore store, IReadOnlyCollection<string> hosts, RequestRoom room)
+    private LoomPage(IServiceProvider services, ILoomReplica store, IReadOnlyCollection<string> hosts, RequestRoom room)
     {
         requests = PageCall.Within(room);
         answers = services.GetRequiredService<AnswerRoom>();
@@ -55,7 +55,7 @@ internal sealed class LoomPage
     /// <param name="room">The memory for requests, which the rest of the API uses too.</param>
     public static void Map(
         IEndpointRouteBuilder routes,
-        ILoomStore store,
+        ILoomReplica store,
         IReadOnlyCollection<string> hosts,
         RequestRoom room
     )
@@ -113,7 +113,7 @@ internal sealed class LoomPage
 
         using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         limit.CancelAfter(Patience);
-        ILoomStore caller = name == "login" ? anonymous : CallerOf(context);
+        ILoomReplica caller = name == "login" ? anonymous : CallerOf(context);
         if (name != "login")
         {
             await caller.Auth.RequireUserAsync(limit.Token).ConfigureAwait(false);
@@ -186,7 +186,7 @@ internal sealed class LoomPage
     }
 
     /// <summary>Only a token counts. A browser shows its certificate for any page that asks.</summary>
-    private ILoomStore CallerOf(HttpContext context) =>
+    private ILoomReplica CallerOf(HttpContext context) =>
         Callers.TokenOf(context.Request.Headers) is null ? anonymous : callers.For(context);
 
     /// <summary>As plain text: a person reads it, on the page or in place of it.</summary>

@@ -10,7 +10,7 @@ using Loom.Store;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>What root may do on the page. A call is a dry run unless it says <c>"apply": true</c>.</summary>
-internal sealed class PageActions(ILoomStore store, ILogger log)
+internal sealed class PageActions(ILoomReplica store, ILogger log)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 

@@ -14,7 +14,7 @@ namespace Loom.AspNetCore.Dashboard;
 /// <param name="Store">The store as the caller sees it.</param>
 /// <param name="Body">What was sent. A field that is absent is empty.</param>
 /// <param name="Token">The caller has left, or the call has taken too long.</param>
-internal sealed record PageCall(ILoomStore Store, JsonElement Body, CancellationToken Token)
+internal sealed record PageCall(ILoomReplica Store, JsonElement Body, CancellationToken Token)
 {
     // Two of the longest keys fit.
     private const int MostBytes = 192 * 1024;
@@ -54,7 +54,7 @@ internal sealed record PageCall(ILoomStore Store, JsonElement Body, Cancellation
 
     /// <summary>Also true while the store has no users.</summary>
     /// <exception cref="LoomException">The caller is not logged in, or this member knows no users yet.</exception>
-    public static async ValueTask<bool> IsRootAsync(ILoomStore caller, CancellationToken token)
+    public static async ValueTask<bool> IsRootAsync(ILoomReplica caller, CancellationToken token)
     {
         try
         {

@@ -15,7 +15,7 @@ namespace Loom.AspNetCore.Dashboard;
 internal sealed record PageFrame(byte[] ForUsers, byte[] ForRoot);
 
 /// <summary>Puts this member's status and the pulses of all members into an event. The browser does the arithmetic.</summary>
-internal sealed class PageFrames(ILoomStore store, NodeAddresses addresses)
+internal sealed class PageFrames(ILoomReplica store, NodeAddresses addresses)
 {
     public static JsonObject Describe(Member member) =>
         new()

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>Keeps the pages of other sites away from this one. <c>--cors</c> opens nothing here.</summary>
-internal sealed class PageGuard(ILoomStore store, IReadOnlyCollection<string> hosts)
+internal sealed class PageGuard(ILoomReplica store, IReadOnlyCollection<string> hosts)
 {
     /// <summary>A form cannot send it. A script of another origin must ask first, and gets no permission.</summary>
     public const string Mark = "x-loom-page";

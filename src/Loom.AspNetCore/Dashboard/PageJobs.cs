@@ -52,7 +52,7 @@ internal static class PageJobs
             : throw PageRefusal.Wrong("The state must be waiting, running, done, dead or cancelled.");
         int reads = 0;
         TransactionRunner local = Local(call.Store);
-        JobQueue queue = Queue(call.Text("queue"), (read, token) =>
+        LoomJobs queue = Queue(call.Text("queue"), (read, token) =>
             reads++ < MostReads ? local(read, token) : throw new OperationCanceledException()
         );
         List<JsonNode> rows = [];
@@ -76,7 +76,7 @@ internal static class PageJobs
     }
 
     /// <summary>How many jobs each worker runs now. Null: there is no queue.</summary>
-    public static JsonObject? Workers(ILoomStore store)
+    public static JsonObject? Workers(ILoomReplica store)
     {
         List<string> queues = NamesOf(store).Names;
         JsonObject workers = [];
@@ -97,8 +97,8 @@ internal static class PageJobs
         return queues.Count > 0 ? workers : null;
     }
 
-    /// <summary>As <see cref="JobQueue.NamesAsync"/>, but with a bound: it runs every second.</summary>
-    private static (List<string> Names, bool More) NamesOf(ILoomStore store)
+    /// <summary>As <c>LoomJobs.NamesAsync</c>, but with a bound: it runs every second.</summary>
+    private static (List<string> Names, bool More) NamesOf(ILoomReplica store)
     {
         List<string> names = [];
         KeyRange rest = KeyRange.Prefix("loom/jobs/");
@@ -129,14 +129,14 @@ internal static class PageJobs
 
     private static KeyRange Keys(string queue, string family) => KeyRange.Prefix($"loom/jobs/{queue}/{family}");
 
-    private static TransactionRunner Local(ILoomStore store) =>
+    private static TransactionRunner Local(ILoomReplica store) =>
         (read, token) => store.TransactAsync(read, ReadConsistency.Local, token);
 
-    private static JobQueue Queue(string name, TransactionRunner run)
+    private static LoomJobs Queue(string name, TransactionRunner run)
     {
         try
         {
-            return new JobQueue(run, name);
+            return new LoomJobs(run, name);
         }
         catch (ArgumentException)
         {

@@ -50,7 +50,7 @@ internal static class PageKeys
             ? Row(pair, MostValueBytes)
             : throw new PageRefusal(StatusCodes.Status404NotFound, "The key does not exist at this revision.");
 
-    public static KeyValue? At(ILoomStore store, ReadOnlyMemory<byte> key, long revision) =>
+    public static KeyValue? At(ILoomReplica store, ReadOnlyMemory<byte> key, long revision) =>
         store.Range(new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(revision) }).Pairs is [KeyValue pair]
             ? pair
             : null;
@@ -67,10 +67,10 @@ internal static class PageKeys
             ["leased"] = pair.Lease != 0,
         };
 
-    public static long Count(ILoomStore store, KeyRange range) =>
+    public static long Count(ILoomReplica store, KeyRange range) =>
         store.Range(new RangeQuery(range) { CountOnly = true }).Count;
 
-    public static KeyValue? First(ILoomStore store, KeyRange range) =>
+    public static KeyValue? First(ILoomReplica store, KeyRange range) =>
         store.Range(new RangeQuery(range) { Limit = 1, KeysOnly = true }).Pairs is [KeyValue pair] ? pair : null;
 
     /// <summary>Null: nothing is left. An end of one zero byte means that the range has none.</summary>

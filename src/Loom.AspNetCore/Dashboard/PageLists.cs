@@ -7,7 +7,7 @@ namespace Loom.AspNetCore.Dashboard;
 /// <summary>
 /// Watches, leases, locks and events. Members answer these questions without judging a user, so each row is judged here.
 /// </summary>
-internal sealed class PageLists(ILoomStore store)
+internal sealed class PageLists(ILoomReplica store)
 {
     private const int Claims = 10;
     private const int MostEvents = 1000;
@@ -119,7 +119,7 @@ internal sealed class PageLists(ILoomStore store)
     {
         await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
         IReadOnlyList<LoomEvent> events = await store
-            .Cluster.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), call.Token)
+            .Diagnostics.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), call.Token)
             .ConfigureAwait(false);
         int most = call.Number("limit") is > 0 and < MostEvents and long limit ? (int)limit : MostEvents;
         return new JsonObject

@@ -10,7 +10,7 @@ namespace Loom.AspNetCore.Dashboard;
 /// The first page that wants the next frame starts the round, and the others wait for the same one. So nothing runs
 /// while no page is open.
 /// </summary>
-internal sealed class PageSampler(ILoomStore store, PageFrames frames)
+internal sealed class PageSampler(ILoomReplica store, PageFrames frames)
 {
     private const string Topic = "loom.page.pulse";
     private const long IntervalMilliseconds = 1000;

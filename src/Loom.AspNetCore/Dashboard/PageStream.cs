@@ -14,7 +14,7 @@ internal sealed class PageStream(PageFrames frames, PageSampler sampler, Cancell
     /// <summary>Ends when the user's token does. The page then connects again, and is told why.</summary>
     /// <param name="context">The request.</param>
     /// <param name="caller">Reads the token again, so that the stream ends with it.</param>
-    public async Task RunAsync(HttpContext context, Func<ILoomStore> caller)
+    public async Task RunAsync(HttpContext context, Func<ILoomReplica> caller)
     {
         using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
             context.RequestAborted,
@@ -44,7 +44,7 @@ internal sealed class PageStream(PageFrames frames, PageSampler sampler, Cancell
         }
     }
 
-    private async ValueTask<byte[]> ChooseAsync(PageFrame frame, ILoomStore caller, CancellationToken token)
+    private async ValueTask<byte[]> ChooseAsync(PageFrame frame, ILoomReplica caller, CancellationToken token)
     {
         try
         {

@@ -214,10 +214,10 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
 
     private Task<T> CallAsync<T>(
         ServerCallContext context,
-        Func<LoomAuth, ValueTask<Revision>> call,
+        Func<ILoomAuth, ValueTask<Revision>> call,
         Func<Wire.ResponseHeader, T> answer
     ) => ReadAsync(context, async auth => answer(headers.At(await call(auth).ConfigureAwait(false))));
 
-    private Task<T> ReadAsync<T>(ServerCallContext context, Func<LoomAuth, Task<T>> call) =>
+    private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomAuth, Task<T>> call) =>
         call(callers.For(context).Auth);
 }

@@ -10,24 +10,24 @@ namespace Loom.AspNetCore.Etcd;
 /// <c>authorization</c> as HTTP clients do (a leading "Bearer " is not part of it). Every service serves its call
 /// through the view of the store that this gives; the store itself would have every right.
 /// </summary>
-internal sealed class Callers(ILoomStore store, Logins? logins = null)
+internal sealed class Callers(ILoomReplica store, Logins? logins = null)
 {
     private const string Scheme = "Bearer ";
 
-    private readonly ILoomStore anonymous = store.As(LoomIdentity.Anonymous);
+    private readonly ILoomReplica anonymous = store.As(LoomIdentity.Anonymous);
 
-    public ILoomStore For(ServerCallContext context) => For(context.GetHttpContext());
+    public ILoomReplica For(ServerCallContext context) => For(context.GetHttpContext());
 
-    public ILoomStore For(HttpContext context) =>
+    public ILoomReplica For(HttpContext context) =>
         TokenOf(context.Request.Headers) is { } token ? store.As(logins?.Read(token) ?? LoomIdentity.OfToken(token))
         : context.Features.Get<CertifiedUser>() is { } user ? store.As(user.Identity)
         : anonymous;
 
     /// <summary>For what any user may see and where the store checks no permission.</summary>
     /// <exception cref="LoomException">The caller is not a known user.</exception>
-    public async ValueTask<ILoomStore> RequireUserAsync(ServerCallContext context)
+    public async ValueTask<ILoomReplica> RequireUserAsync(ServerCallContext context)
     {
-        ILoomStore caller = For(context);
+        ILoomReplica caller = For(context);
         await caller.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);
         return caller;
     }
@@ -35,9 +35,9 @@ internal sealed class Callers(ILoomStore store, Logins? logins = null)
     /// <summary>For what only root may do, if something else is answered before the store checks the
     /// permission.</summary>
     /// <exception cref="LoomException">The caller is not root.</exception>
-    public async ValueTask<ILoomStore> RequireRootAsync(ServerCallContext context)
+    public async ValueTask<ILoomReplica> RequireRootAsync(ServerCallContext context)
     {
-        ILoomStore caller = For(context);
+        ILoomReplica caller = For(context);
         await caller.Auth.RequireRootAsync(CancellationToken.None).ConfigureAwait(false);
         return caller;
     }

@@ -15,7 +15,7 @@ internal static class ClaimCalls
     /// <summary>etcd's time of a session whose client brought no lease.</summary>
     private static readonly TimeSpan OwnTime = TimeSpan.FromSeconds(60);
 
-    public static async Task<long> LeaseAsync(ILoomStore store, long lease) =>
+    public static async Task<long> LeaseAsync(ILoomReplica store, long lease) =>
         lease != 0
             ? lease
             : (await store.Leases.GrantAsync(OwnTime, 0, CancellationToken.None).ConfigureAwait(false)).Id;
@@ -26,7 +26,7 @@ internal static class ClaimCalls
     /// </summary>
     /// <returns>The claim, and the revision at which it came first.</returns>
     public static async Task<(LockEntry LockEntry, Revision First)> WinAsync(
-        ILoomStore store,
+        ILoomReplica store,
         SharedClaims shared,
         ReadOnlyMemory<byte> name,
         long lease,
@@ -73,7 +73,7 @@ internal static class ClaimCalls
         }
     }
 
-    private static async Task GiveUpAsync(ILoomStore store, LockQueue line, LockEntry? claim, long ownLease)
+    private static async Task GiveUpAsync(ILoomReplica store, LockQueue line, LockEntry? claim, long ownLease)
     {
         try
         {

@@ -8,7 +8,7 @@ using Wire = Loom.AspNetCore.Etcd.Protos;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>etcd's Cluster: the members, and how they change.</summary>
-internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSource headers, NodeAddresses addresses)
+internal sealed class ClusterService(ILoomReplica store, Callers callers, HeaderSource headers, NodeAddresses addresses)
     : Wire.Cluster.ClusterBase
 {
     /// <summary>
@@ -40,8 +40,8 @@ internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSo
         ServerCallContext context
     )
     {
-        LoomCluster cluster = callers.For(context).Cluster;
-        MemberId id = LoomCluster.NewId();
+        ILoomCluster cluster = callers.For(context).Cluster;
+        MemberId id = MemberId.New();
         MemberRole role = request.IsLearner ? MemberRole.Learner : MemberRole.Joining;
         await ChangeAsync(cluster, MemberStep.Add(id, "", "", role, UrlsOf(request.PeerURLs))).ConfigureAwait(false);
         Wire.MemberAddResponse response = new() { Header = headers.WithoutRevision() };
@@ -93,7 +93,7 @@ internal sealed class ClusterService(ILoomStore store, Callers callers, HeaderSo
     }
 
     /// <summary>etcd's calls have no field for a reason, and etcd lets a cluster shrink.</summary>
-    private static async Task ChangeAsync(LoomCluster cluster, MemberStep step) =>
+    private static async Task ChangeAsync(ILoomCluster cluster, MemberStep step) =>
         _ = await cluster
             .ChangeAsync(
                 new MembershipChange([step]) { AcceptRisk = MembershipChange.EtcdReason },

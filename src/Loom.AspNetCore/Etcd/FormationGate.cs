@@ -10,7 +10,7 @@ namespace Loom.AspNetCore.Etcd;
 /// with less time would have left by then, and would have to take its write for one whose outcome is unknown. So writes
 /// wait here, and their answer comes while the client still listens.
 /// </summary>
-internal sealed class FormationGate(ILoomStore store, TimeSpan electionTimeout)
+internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
     private volatile bool formed;

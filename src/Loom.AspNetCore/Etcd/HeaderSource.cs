@@ -12,7 +12,7 @@ namespace Loom.AspNetCore.Etcd;
 /// at most every 10 ms, not per call;
 /// the revision is always the answer's own.
 /// </summary>
-internal sealed class HeaderSource(ILoomStore store)
+internal sealed class HeaderSource(ILoomReplica store)
 {
     private const long MaxAgeMilliseconds = 10;
     private Cached? cached;

@@ -16,7 +16,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 {
     public override async Task<Wire.RangeResponse> Range(Wire.RangeRequest request, ServerCallContext context)
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         RangeQuery query = RequestTranslation.Range(request, AnswerRoom.SmallBytes);
         RangeResult result;
         try
@@ -38,7 +38,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 
     public override async Task<Wire.PutResponse> Put(Wire.PutRequest request, ServerCallContext context)
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         PutOperation put = RequestTranslation.Put(request);
         RequireSize(request);
         PutResult result = await store.PutAsync(put, CancellationToken.None).ConfigureAwait(false);
@@ -50,7 +50,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ServerCallContext context
     )
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         DeleteOperation delete = RequestTranslation.Delete(request);
         RequireSize(request);
         DeleteResult result = delete is { PreviousPairs: true, Range.IsSingle: false }
@@ -61,7 +61,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 
     public override async Task<Wire.TxnResponse> Txn(Wire.TxnRequest request, ServerCallContext context)
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         Transaction transaction = RequestTranslation.Txn(request, limits.MaxTxnOperations, AnswerRoom.SmallBytes);
         RequireSize(request);
         TransactionResult result;
@@ -86,15 +86,15 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ServerCallContext context
     )
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         Revision revision = await store
-            .CompactAsync(new Revision(request.Revision), request.Physical, CancellationToken.None)
+            .Maintenance.CompactAsync(new Revision(request.Revision), request.Physical, CancellationToken.None)
             .ConfigureAwait(false);
         return new Wire.CompactionResponse { Header = headers.At(revision) };
     }
 
     /// <summary>A delete of a range that answers with what it deleted.</summary>
-    private async Task<DeleteResult> DeleteAsync(ILoomStore store, DeleteOperation delete, ServerCallContext context)
+    private async Task<DeleteResult> DeleteAsync(ILoomReplica store, DeleteOperation delete, ServerCallContext context)
     {
         try
         {
@@ -115,7 +115,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 
     /// <summary>The first look has waited for what the consistency promises.</summary>
     private Task<RangeResult> ReadLargeAsync(
-        ILoomStore store,
+        ILoomReplica store,
         RangeQuery query,
         long large,
         ServerCallContext context
@@ -126,7 +126,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
 
     /// <summary>One that writes was not proposed.</summary>
     private Task<TransactionResult> TransactLargeAsync(
-        ILoomStore store,
+        ILoomReplica store,
         Transaction transaction,
         long large,
         ServerCallContext context

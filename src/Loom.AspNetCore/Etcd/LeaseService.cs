@@ -109,7 +109,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     private async Task KeepAliveAsync(
-        ILoomStore store,
+        ILoomReplica store,
         IAsyncStreamReader<Wire.LeaseKeepAliveRequest> requests,
         IServerStreamWriter<Wire.LeaseKeepAliveResponse> responses,
         PipeWriter body,
@@ -176,7 +176,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     /// Asks for each renewal as its request comes; never throws: what is wrong goes to the reader of the answers.
     /// </summary>
     private static async Task ReadAsync(
-        ILoomStore store,
+        ILoomReplica store,
         IAsyncStreamReader<Wire.LeaseKeepAliveRequest> requests,
         ChannelWriter<Task<LeaseRenewal>> answers,
         CancellationToken cancellationToken

@@ -38,7 +38,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         (IsLocal(token) ? local.Read(token[LocalPrefix.Length..]) : signed?.Read(token)) ?? LoomIdentity.OfToken(token);
 
     /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
-    public async Task<AuthToken> LogInAsync(LoomAuth auth, LoginRequest request, CancellationToken cancellationToken)
+    public async Task<AuthToken> LogInAsync(ILoomAuth auth, LoginRequest request, CancellationToken cancellationToken)
     {
         try
         {
@@ -54,7 +54,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         }
     }
 
-    private async Task<AuthToken> WithQuorumAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
+    private async Task<AuthToken> WithQuorumAsync(ILoomAuth auth, LoginRequest request, CancellationToken token)
     {
         if (signed is null)
         {
@@ -68,7 +68,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         return new AuthToken(right.Revision, signed.Issue(request.User, right.AuthRevision));
     }
 
-    private async Task<AuthToken> WithFallbackAsync(LoomAuth auth, LoginRequest request, CancellationToken token)
+    private async Task<AuthToken> WithFallbackAsync(ILoomAuth auth, LoginRequest request, CancellationToken token)
     {
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
         timeout.CancelAfter(QuorumTimeout);

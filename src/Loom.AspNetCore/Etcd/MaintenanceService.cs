@@ -58,9 +58,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
 
     public override async Task<Wire.HashKVResponse> HashKV(Wire.HashKVRequest request, ServerCallContext context)
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         HashResult result = await store
-            .HashAsync(new Revision(request.Revision), context.CancellationToken)
+            .Maintenance.HashAsync(new Revision(request.Revision), context.CancellationToken)
             .ConfigureAwait(false);
         return new Wire.HashKVResponse
         {
@@ -78,7 +78,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     {
         HashResult result = await callers
             .For(context)
-            .HashAsync(default, context.CancellationToken)
+            .Maintenance.HashAsync(default, context.CancellationToken)
             .ConfigureAwait(false);
         return new Wire.HashResponse { Header = headers.At(result.Revision), Hash = result.Hash };
     }
@@ -109,7 +109,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     /// </summary>
     public override async Task<Wire.AlarmResponse> Alarm(Wire.AlarmRequest request, ServerCallContext context)
     {
-        ILoomStore store = callers.For(context);
+        ILoomReplica store = callers.For(context);
         if (
             request.Action
             is not (Wire.AlarmRequest.Types.AlarmAction.Activate or Wire.AlarmRequest.Types.AlarmAction.Deactivate)
@@ -127,15 +127,15 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         bool raises = request.Action == Wire.AlarmRequest.Types.AlarmAction.Activate;
         foreach (AlarmKind kind in AlarmTranslation.Kinds(request.Alarm, raises))
         {
-            AlarmResult result = raises
+            Alarm? changed = raises
                 ? await store
-                    .RaiseAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
+                    .Maintenance.RaiseAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
                     .ConfigureAwait(false)
                 : await store
-                    .DisarmAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
+                    .Maintenance.DisarmAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
                     .ConfigureAwait(false);
-            response.Header = headers.At(result.Revision);
-            if (result.Alarm is { } alarm && response.Alarms.Count == 0)
+            response.Header = headers.At(store.Status.Revision);
+            if (changed is { } alarm && response.Alarms.Count == 0)
             {
                 response.Alarms.Add(AlarmTranslation.Of(alarm));
             }
@@ -155,10 +155,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         ServerCallContext context
     )
     {
-        ILoomStore store = callers.For(context);
-        await using LoomBackupStream backup = await store
-            .OpenBackupAsync(context.CancellationToken)
-            .ConfigureAwait(false);
+        ILoomReplica store = callers.For(context);
+        await using LoomBackupStream backup = (LoomBackupStream)
+            await store.Maintenance.OpenBackupAsync(context.CancellationToken).ConfigureAwait(false);
         byte[] blob = new byte[SnapshotBlobBytes],
             next = new byte[SnapshotBlobBytes];
         int length = await backup
@@ -219,7 +218,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         ServerCallContext context
     )
     {
-        ILoomStore store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
         LoomStatus status = store.Status;
         if (status.Raft.Leader != status.Raft.MemberId)
         {
@@ -232,7 +231,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         }
 
         await store
-            .TransferLeadershipAsync(new MemberId(request.TargetID), CancellationToken.None)
+            .Cluster.TransferLeadershipAsync(new MemberId(request.TargetID), CancellationToken.None)
             .ConfigureAwait(false);
         return new Wire.MoveLeaderResponse();
     }

@@ -6,7 +6,7 @@ namespace Loom.AspNetCore.Etcd;
 
 /// <summary>etcd's Watch: a call is one stream of watches, until its client goes or the node stops.</summary>
 internal sealed class WatchService(
-    ILoomStore store,
+    ILoomReplica store,
     Callers callers,
     HeaderSource headers,
     EtcdLimits limits,
@@ -19,7 +19,7 @@ internal sealed class WatchService(
         ServerCallContext context
     ) => streams.RunAsync(context, async ending =>
         {
-            ILoomStore caller = callers.For(context);
+            ILoomReplica caller = callers.For(context);
             await SettleAsync(caller, ending.Token).ConfigureAwait(false);
             await using LoomWatchStream watches = caller.OpenWatches();
             using WatchSession session = new(
@@ -36,7 +36,7 @@ internal sealed class WatchService(
     /// A token that another member gave just now is known here before the first watch is judged. One that is wrong is
     /// told each watch, as in etcd, and does not end the stream.
     /// </summary>
-    private static async Task SettleAsync(ILoomStore caller, CancellationToken cancellationToken)
+    private static async Task SettleAsync(ILoomReplica caller, CancellationToken cancellationToken)
     {
         try
         {

@@ -12,7 +12,7 @@ namespace Loom.AspNetCore.Etcd;
 /// own events, which then wait in the store's bounded buffers, or in its history.
 /// </summary>
 internal sealed class WatchSession(
-    ILoomStore store,
+    ILoomReplica store,
     LoomWatchStream watches,
     HeaderSource headers,
     EtcdLimits limits,

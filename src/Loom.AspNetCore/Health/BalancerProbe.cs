@@ -13,7 +13,7 @@ internal readonly record struct BalancerAnswer(bool IsWell, string Reason);
 /// confirmation by the quorum (a read barrier, R1): no entry is written, and all that wait at a moment share one round.
 /// A question costs at most <see cref="Patience"/>.
 /// </summary>
-internal sealed class BalancerProbe(ILoomStore store, HealthProbe health)
+internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
 {
     /// <summary>Balancers ask every second or two, and take silence for death.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);

@@ -7,7 +7,7 @@ namespace Loom.AspNetCore.Health;
 /// <summary>
 /// The checks behind /health, /livez, /readyz and gRPC's health service. Each gives null when well, else the reason.
 /// </summary>
-internal sealed class HealthProbe(ILoomStore store)
+internal sealed class HealthProbe(ILoomReplica store)
 {
     /// <summary>Load balancers ask every second or two and want an answer, not etcd's 7 s of patience.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);

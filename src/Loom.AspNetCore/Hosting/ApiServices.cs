@@ -20,7 +20,7 @@ internal static class ApiServices
     /// <param name="store">
     /// Called once the store is open. The store is no service itself: the host would dispose of it.
     /// </param>
-    public static void AddApi(this IServiceCollection services, ApiSettings settings, Func<ILoomStore> store)
+    public static void AddApi(this IServiceCollection services, ApiSettings settings, Func<ILoomReplica> store)
     {
         CallMetrics calls = new(settings.ExtensiveMetrics);
         services.AddSingleton(calls);
@@ -98,7 +98,7 @@ internal static class ApiServices
     /// <param name="gateway">Null: there is no JSON gateway.</param>
     public static void MapHttpApi(
         this IEndpointRouteBuilder routes,
-        ILoomStore store,
+        ILoomReplica store,
         CallBodies bodies,
         JsonGateway? gateway
     )

@@ -88,7 +88,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
     /// <summary>Only a cluster with a leader can tell, so this asks until there is one or the host stops.</summary>
     private async Task<bool> HasUsersAsync(CancellationToken stop)
     {
-        ILoomStore store = Stores.Find(host, endpoint.StoreName);
+        ILoomReplica store = Stores.Find(host, endpoint.StoreName);
         while (true)
         {
             try

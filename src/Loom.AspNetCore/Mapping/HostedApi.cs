@@ -31,7 +31,7 @@ internal sealed class HostedApi : IAsyncDisposable
     public HostedApi(IServiceProvider host, ClientEndpoint endpoint)
     {
         this.endpoint = endpoint;
-        ILoomStore store = Stores.Find(host, endpoint.StoreName);
+        ILoomReplica store = Stores.Find(host, endpoint.StoreName);
         ApiSettings settings = SettingsOf(host.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(endpoint.Key));
         services = CreateServices(host, settings, store);
         shared = new SharedServices(services);
@@ -104,7 +104,7 @@ internal sealed class HostedApi : IAsyncDisposable
             }
         );
 
-    private static ServiceProvider CreateServices(IServiceProvider host, ApiSettings settings, ILoomStore store)
+    private static ServiceProvider CreateServices(IServiceProvider host, ApiSettings settings, ILoomReplica store)
     {
         // A container does not dispose of the instances that it is given.
         ServiceCollection own = new();

@@ -14,8 +14,8 @@ internal static class Stores
 
     /// <summary>The store opens when the host starts.</summary>
     /// <exception cref="InvalidOperationException">There is none of that name.</exception>
-    public static ILoomStore Find(IServiceProvider host, string? name) =>
-        (name is null ? host.GetService<ILoomStore>() : host.GetKeyedService<ILoomStore>(name))
+    public static ILoomReplica Find(IServiceProvider host, string? name) =>
+        (name is null ? host.GetService<ILoomReplica>() : host.GetKeyedService<ILoomReplica>(name))
         ?? throw new InvalidOperationException(
             $"The host has no such store to serve. Call builder.Services.{CallOf(name)} before builder.Build()."
         );

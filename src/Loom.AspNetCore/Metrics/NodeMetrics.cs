@@ -20,7 +20,7 @@ internal sealed class NodeMetrics : IAsyncDisposable
     private readonly CancellationTokenSource closing = new();
     private Task sampling = Task.CompletedTask;
 
-    public NodeMetrics(ILoomStore store, string directory, CallMetrics calls, EtcdVersion version)
+    public NodeMetrics(ILoomReplica store, string directory, CallMetrics calls, EtcdVersion version)
     {
         this.calls = calls;
         readings = new MeterReadings(directory);

@@ -54,7 +54,7 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
         RangeQuery all = new(KeyRange.Prefix(prefix));
         try
         {
-            return store.RangeAsync(all, ReadConsistency.Linearizable).AsTask().GetAwaiter().GetResult().Pairs;
+            return Read(all, ReadConsistency.Linearizable);
         }
         catch (LoomException exception)
             when (exception.Code
@@ -63,7 +63,7 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
                         or LoomErrorCode.LeaderChanged
             )
         {
-            IReadOnlyList<KeyValue> local = store.Range(all).Pairs;
+            IReadOnlyList<KeyValue> local = Read(all, ReadConsistency.Local);
             if (local.Count == 0)
             {
                 throw;
@@ -98,4 +98,7 @@ internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogge
     {
         public int? DeletionOrder { get; set; }
     }
+
+    private IReadOnlyList<KeyValue> Read(RangeQuery query, ReadConsistency consistency) =>
+        store.RangeAsync(query, consistency).AsTask().GetAwaiter().GetResult().Pairs;
 }

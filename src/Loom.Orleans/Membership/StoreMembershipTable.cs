@@ -52,7 +52,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
         TransactionResult read = await store
             .TransactAsync(t => t.Get(keys.Version).Get(keys.Row(key)).Get(keys.Heartbeat(key)), cancellationToken)
             .ConfigureAwait(false);
-        return TableOf([.. read.Results.Cast<RangeOperationResult>().SelectMany(range => range.Result.Pairs)]);
+        return TableOf([.. read.Results.Cast<RangeResult>().SelectMany(range => range.Pairs)]);
     }
 
     public Task<bool> InsertRowAsync(

@@ -100,7 +100,7 @@ internal sealed class StoreGrainStorage(
 
         string stored = result.Results switch
         {
-            [RangeOperationResult { Result.Pairs: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision.Number),
+            [RangeResult { Pairs: [KeyValue pair] }] => KeyText.TagOf(pair.ModRevision.Number),
             [] => "unknown",
             _ => "none",
         };

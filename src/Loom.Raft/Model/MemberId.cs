@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+
 namespace Loom.Raft;
 
 /// <summary>Identity of one life of one data directory (E1). Zero is no member.</summary>
@@ -9,6 +11,9 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>, IFo
 
     /// <summary>True for <see cref="None"/>.</summary>
     public bool IsNone => Value == 0;
+
+    /// <summary>A random id for a new member.</summary>
+    public static MemberId New() => new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
 
     /// <inheritdoc/>
     public int CompareTo(MemberId other) => Value.CompareTo(other.Value);

@@ -18,7 +18,7 @@ internal static class ServeCommand
         IDictionary environment,
         TextWriter output,
         TextWriter error,
-        Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomStore>> open,
+        Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomReplica>> open,
         CancellationToken stop
     )
     {

@@ -21,7 +21,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     private const int WritesPerCluster = 40;
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(8);
     private readonly string site = balancer.Datacenter;
-    private readonly JobQueue jobs = new(balancer.ReadAsync, DemoWorker.Queue);
+    private readonly LoomJobs jobs = new(balancer.ReadAsync, DemoWorker.Queue);
     private long written;
     private long nextId;
 

@@ -27,7 +27,7 @@ internal sealed class DemoJobAudit(TransactionRunner run)
     // Counted from the last job that ended.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    private readonly JobQueue queue = new(run, DemoWorker.Queue);
+    private readonly LoomJobs queue = new(run, DemoWorker.Queue);
 
     public async Task<JobAuditResult> RunAsync(CancellationToken token)
     {
@@ -75,7 +75,7 @@ internal sealed class DemoJobAudit(TransactionRunner run)
         while (true)
         {
             RangeOperation read = new(new RangeQuery(rest) { KeysOnly = true, Limit = PageSize });
-            RangeResult page = ((RangeOperationResult)(await run(new([], [read], []), token)).Results[0]).Result;
+            RangeResult page = (RangeResult)(await run(new([], [read], []), token)).Results[0];
             versions.AddRange(page.Pairs.Select(pair => pair.Version));
             if (!page.More)
             {

@@ -119,7 +119,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     /// <summary>A standby that runs a job, outside of the datacenter that will be killed. Windows has no such signal.</summary>
     private async Task FreezeAWorkerAsync(TimeSpan latest, CancellationToken token)
     {
-        JobQueue queue = new(balancers[0].ReadAsync, DemoWorker.Queue);
+        LoomJobs queue = new(balancers[0].ReadAsync, DemoWorker.Queue);
         while (clock.Elapsed < latest && !quit && !OperatingSystem.IsWindows())
         {
             string doomed = await cluster.LeaderDatacenterAsync(token);

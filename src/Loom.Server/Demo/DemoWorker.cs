@@ -19,7 +19,7 @@ internal static class DemoWorker
     private static readonly TimeSpan StepTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Ends with the store.</summary>
-    public static async Task RunAsync(ILoomStore store, ILoggerFactory logs)
+    public static async Task RunAsync(ILoomReplica store, ILoggerFactory logs)
     {
         JobWorkerOptions options = new()
         {
@@ -34,7 +34,7 @@ internal static class DemoWorker
     }
 
     /// <summary>It is careless on purpose, and never looks at its token: only the fence stops it after a takeover.</summary>
-    private static async Task WorkAsync(ILoomStore store, JobClaim job)
+    private static async Task WorkAsync(ILoomReplica store, JobClaim job)
     {
         string worker = job.Info.Worker!;
         try

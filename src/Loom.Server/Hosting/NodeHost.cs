@@ -30,7 +30,7 @@ internal sealed class NodeHost
     private static readonly TimeSpan FailurePoll = TimeSpan.FromSeconds(1);
 
     private readonly ServeSettings settings;
-    private readonly Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomStore>> open;
+    private readonly Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomReplica>> open;
     private readonly TextWriter output;
     private readonly ServiceManager systemd;
 
@@ -39,7 +39,7 @@ internal sealed class NodeHost
 
     public NodeHost(
         ServeSettings settings,
-        Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomStore>> open,
+        Func<ServeSettings, ILoggerFactory, CancellationToken, Task<ILoomReplica>> open,
         TextWriter output,
         TimeProvider? time = null
     )
@@ -139,7 +139,7 @@ internal sealed class NodeHost
         using NodeTracing? tracing = NodeTracing.Start(settings, loggers, Say);
         TlsPort? tls = NodeCertificates.OpenClients(settings, loggers, Say);
         NodeCertificates.CheckPeers(settings, loggers, Say);
-        (ILoomStore store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token).ConfigureAwait(false);
+        (ILoomReplica store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token).ConfigureAwait(false);
         claimed.Dispose();
         Task ready = AnnounceWhenReadyAsync(store, server, stopping.Token);
         string? failure = await WatchAsync(store, stopping.Token).ConfigureAwait(false);
@@ -160,13 +160,13 @@ internal sealed class NodeHost
     }
 
     /// <summary>Store and client port start side by side. If one of them fails, neither is left open.</summary>
-    private async Task<(ILoomStore Store, NodeServer Server)> StartAsync(
+    private async Task<(ILoomReplica Store, NodeServer Server)> StartAsync(
         ILoggerFactory loggers,
         TlsPort? tls,
         CancellationToken stop
     )
     {
-        Task<ILoomStore> opening = Task.Run(() => open(settings, loggers, stop), CancellationToken.None);
+        Task<ILoomReplica> opening = Task.Run(() => open(settings, loggers, stop), CancellationToken.None);
         try
         {
             NodeServer server = await NodeServer
@@ -176,7 +176,7 @@ internal sealed class NodeHost
         }
         catch
         {
-            ILoomStore store = await opening.ConfigureAwait(false);
+            ILoomReplica store = await opening.ConfigureAwait(false);
             await store.DisposeAsync().ConfigureAwait(false);
             throw;
         }
@@ -205,7 +205,7 @@ internal sealed class NodeHost
     }
 
     /// <summary>Returns the failure of the member, or null when the node is asked to stop.</summary>
-    private static async Task<string?> WatchAsync(ILoomStore store, CancellationToken stop)
+    private static async Task<string?> WatchAsync(ILoomReplica store, CancellationToken stop)
     {
         using PeriodicTimer timer = new(FailurePoll);
         try
@@ -230,7 +230,7 @@ internal sealed class NodeHost
     /// Ready = this member has just served a linearizable read: it knows a leader with a quorum, and it has caught up.
     /// systemd hears READY then, or with the first line that says what the member waits for (decision 0046).
     /// </summary>
-    private async Task AnnounceWhenReadyAsync(ILoomStore store, NodeServer server, CancellationToken stop)
+    private async Task AnnounceWhenReadyAsync(ILoomReplica store, NodeServer server, CancellationToken stop)
     {
         GrowingPause pace = new(Environment.TickCount64);
         try
@@ -285,7 +285,7 @@ internal sealed class NodeHost
     /// The line says what may be lost. A new leader has not heard all voters yet, nor have they heard each other: those
     /// that live answer at once, the others are named.
     /// </summary>
-    private static async Task HearVotersAsync(ILoomStore store, CancellationToken stop)
+    private static async Task HearVotersAsync(ILoomReplica store, CancellationToken stop)
     {
         long until = Environment.TickCount64 + 1000;
         while (
@@ -297,7 +297,7 @@ internal sealed class NodeHost
         }
     }
 
-    private async Task<int> StopAsync(ILoomStore store, NodeServer server)
+    private async Task<int> StopAsync(ILoomReplica store, NodeServer server)
     {
         Say("stopping: handing over, draining, closing");
         systemd.Stopping();
@@ -317,7 +317,7 @@ internal sealed class NodeHost
         return ExitCode.Ok;
     }
 
-    private async Task HandOverAndEndAsync(ILoomStore store, NodeServer server)
+    private async Task HandOverAndEndAsync(ILoomReplica store, NodeServer server)
     {
         // The hand-over and the drain share this time: a slow hand-over leaves less to the drain.
         using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
@@ -328,7 +328,7 @@ internal sealed class NodeHost
             try
             {
                 using CancellationTokenSource limit = new(HandOverLimit, time);
-                await store.TransferLeadershipAsync(default, limit.Token).ConfigureAwait(false);
+                await store.Cluster.TransferLeadershipAsync(default, limit.Token).ConfigureAwait(false);
             }
             catch (Exception exception) when (exception is LoomException or OperationCanceledException)
             {
@@ -339,7 +339,7 @@ internal sealed class NodeHost
         await EndAsync(store, server, drained.Token).ConfigureAwait(false);
     }
 
-    private static async Task EndAsync(ILoomStore store, NodeServer server, CancellationToken drained)
+    private static async Task EndAsync(ILoomReplica store, NodeServer server, CancellationToken drained)
     {
         Task ended = server.StopAsync(drained);
         await ended.WaitAsync(drained).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -62,7 +62,7 @@ internal sealed class NodeServer : IAsyncDisposable
     /// <param name="cancellationToken">Ends the start.</param>
     /// <exception cref="ConfigurationException">An address cannot be bound.</exception>
     public static async Task<NodeServer> StartAsync(
-        Task<ILoomStore> opening,
+        Task<ILoomReplica> opening,
         ServeSettings settings,
         TlsPort? tls = null,
         Action<ILoggingBuilder>? logging = null,
@@ -88,7 +88,7 @@ internal sealed class NodeServer : IAsyncDisposable
         CallLog.Use(builder.Services);
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromMilliseconds(1500));
         builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
-        ILoomStore? store = null;
+        ILoomReplica? store = null;
         ApiSettings api = new(settings.Store.DataDirectory, settings.Store.ElectionTimeout, settings.Limits)
         {
             SignedTokens = settings.SignedTokens,

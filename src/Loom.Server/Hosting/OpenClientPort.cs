@@ -11,7 +11,7 @@ internal static class OpenClientPort
 {
     /// <summary>Asks the state whether there are users: the node must be ready. Null: the port is protected.</summary>
     public static async Task<string?> FindAsync(
-        ILoomStore store,
+        ILoomReplica store,
         ServeSettings settings,
         CancellationToken cancellationToken
     )

@@ -6,7 +6,7 @@ namespace Loom.Server.Hosting;
 /// <summary>Opens the store of a node with its settings.</summary>
 internal static class StoreOpening
 {
-    public static async Task<ILoomStore> OpenAsync(
+    public static async Task<ILoomReplica> OpenAsync(
         ServeSettings settings,
         ILoggerFactory loggers,
         CancellationToken cancellationToken

@@ -208,7 +208,7 @@ internal sealed class LeaderServiceRunner<
         RangeResult line;
         try
         {
-            line = store.Range(new RangeQuery(KeyRange.Prefix(prefix)));
+            line = store.RangeNow(new RangeQuery(KeyRange.Prefix(prefix)));
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
@@ -265,7 +265,7 @@ internal sealed class LeaderServiceRunner<
     {
         public static Candidate Of(ILoomStore store)
         {
-            LoomStatus status = store.Status;
+            LoomStatus status = store.StatusNow();
             Raft.Member? self = status.Configuration.Find(status.Raft.MemberId);
             return new Candidate(self?.Name ?? status.Raft.MemberId.ToString(), self?.Datacenter ?? "");
         }

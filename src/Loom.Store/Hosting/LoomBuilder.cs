@@ -110,8 +110,8 @@ public sealed class LoomBuilder
     }
 
     /// <summary>
-    /// Adds a recurring job, as <see cref="JobQueue.ScheduleAsync"/> does. The host stores it after its start, and tries
-    /// until the cluster has a quorum. Removing this call does not remove the schedule: <see cref="JobQueue.UnscheduleAsync"/> does.
+    /// Adds a recurring job, as <see cref="LoomJobs.ScheduleAsync"/> does. The host stores it after its start, and tries
+    /// until the cluster has a quorum. Removing this call does not remove the schedule: <see cref="LoomJobs.UnscheduleAsync"/> does.
     /// </summary>
     /// <param name="queue">The queue that gets the jobs.</param>
     /// <param name="name">The schedule's name in that queue.</param>

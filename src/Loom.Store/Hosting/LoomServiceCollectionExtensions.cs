@@ -9,8 +9,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class LoomServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds an <see cref="ILoomStore"/>: opened when the host starts, before its other services; closed when it stops,
-    /// after them.
+    /// Adds one store, as <see cref="ILoomStore"/> and as <see cref="ILoomReplica"/>. It opens when the host starts, before
+    /// the other services, and closes after them.
     /// Without settings it is a cluster of one with its data in <c>./loom-data</c>. Options are validated at start, all
     /// faults in one message.
     /// Health checks: <c>loom-live</c> (tag live), <c>loom-ready</c> (tag ready), <c>loom-quorum</c> (tag quorum).

@@ -5,7 +5,7 @@ namespace Loom.Store.Hosting;
 /// catches up is only as far as its log. A read barrier tells, so each health check starts one unless one is under way.
 /// The last barrier that has ended counts. A check that ends first does not cancel it, or a slow one would never count.
 /// </summary>
-internal sealed class ReplicaFreshness(ILoomStore store)
+internal sealed class ReplicaFreshness(ILoomReplica store)
 {
     private const string Unconfirmed = "This replica has not yet confirmed that it has what the cluster has committed.";
 

@@ -16,12 +16,12 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
     private readonly KeyRange range;
     private readonly Lock gate = new();
     private readonly CancellationTokenSource stop = new();
-    private ILoomStore? store;
+    private ILoomReplica? store;
     private Task? following;
 
     /// <param name="options">Whose keys.</param>
     /// <param name="store">Null: it comes later.</param>
-    public StoreConfigurationProvider(LoomConfigurationOptions options, ILoomStore? store)
+    public StoreConfigurationProvider(LoomConfigurationOptions options, ILoomReplica? store)
     {
         this.options = options;
         this.store = store;
@@ -30,7 +30,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
     }
 
     /// <exception cref="LoomException">It cannot be read; the provider waits for the next call.</exception>
-    public void Attach(ILoomStore opened)
+    public void Attach(ILoomReplica opened)
     {
         store = opened;
         try
@@ -74,7 +74,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
     public void Dispose() => stop.Cancel();
 
     /// <summary>Takes over what comes after a revision; 0: nothing could be read yet.</summary>
-    private async Task FollowAsync(ILoomStore known, Revision from, CancellationToken stopped)
+    private async Task FollowAsync(ILoomReplica known, Revision from, CancellationToken stopped)
     {
         bool wasOpen = false;
         try
@@ -103,7 +103,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         catch (OperationCanceledException) { }
     }
 
-    private async Task<LoomException> WatchAsync(ILoomStore known, Revision from, CancellationToken stopped)
+    private async Task<LoomException> WatchAsync(ILoomReplica known, Revision from, CancellationToken stopped)
     {
         try
         {
@@ -125,7 +125,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
     }
 
     /// <summary>Null: it was read.</summary>
-    private LoomException? ReadAgain(ILoomStore known, ref Revision from)
+    private LoomException? ReadAgain(ILoomReplica known, ref Revision from)
     {
         try
         {
@@ -140,7 +140,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
     }
 
     /// <summary>Configuration may outlive its store. To it, a store that is disposed of has stopped.</summary>
-    private RangeResult ReadRange(ILoomStore known)
+    private RangeResult ReadRange(ILoomReplica known)
     {
         try
         {
@@ -152,7 +152,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         }
     }
 
-    private Revision ReadAll(ILoomStore known, bool isLoad)
+    private Revision ReadAll(ILoomReplica known, bool isLoad)
     {
         RangeResult read = ReadRange(known);
         lock (gate)

@@ -11,7 +11,7 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options)
 {
     private readonly Lock gate = new();
     private readonly List<StoreConfigurationProvider> providers = [];
-    private ILoomStore? store;
+    private ILoomReplica? store;
 
     /// <inheritdoc cref="LoomConfigurationOptions.HoldsStart"/>
     public bool HoldsStart => options.HoldsStart;
@@ -34,7 +34,7 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options)
     /// The store is open: providers that were built before are filled now. After an exception it may be called again.
     /// </summary>
     /// <exception cref="LoomException">It serves nothing, or a value is no text.</exception>
-    public void Attach(ILoomStore opened)
+    public void Attach(ILoomReplica opened)
     {
         while (true)
         {

@@ -67,11 +67,15 @@ internal static class StoreRegistration
         services.AddKeyedSingleton<StoreStart>(key);
         if (name is null)
         {
-            services.TryAddSingleton<ILoomStore>(provider => StartOf(provider, name).Store);
+            services.TryAddSingleton<ILoomReplica>(provider => StartOf(provider, name).Store);
+            services.TryAddSingleton<ILoomStore>(provider => provider.GetRequiredService<ILoomReplica>());
         }
         else
         {
-            services.TryAddKeyedSingleton<ILoomStore>(name, (provider, _) => StartOf(provider, name).Store);
+            services.TryAddKeyedSingleton<ILoomReplica>(name, (provider, _) => StartOf(provider, name).Store);
+            services.TryAddKeyedSingleton<ILoomStore>(name, (provider, _) =>
+                provider.GetRequiredKeyedService<ILoomReplica>(name)
+            );
         }
 
         services.AddSingleton<IHostedService>(provider => new LoomHostedService(

@@ -56,7 +56,10 @@ internal sealed class Claimer(WorkerParts worker)
     /// <summary>The caller's token has no part in this: a claim without a caller would stand for ever (J3).</summary>
     private async ValueTask<JobClaim?> ClaimAsync(OpenJob job, JobRecord record, RenewedLease lease)
     {
-        (string name, long epoch) = self ??= Self.Of(store.Status, worker.Options);
+        (string name, long epoch) = self ??= Self.Of(
+            await store.Maintenance.StatusAsync().ConfigureAwait(false),
+            worker.Options
+        );
         JobRecord begun = record.Begun(name);
         byte[] claimKey = keys.Claim[job.Id];
 

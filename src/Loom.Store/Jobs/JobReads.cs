@@ -9,7 +9,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     private const int PageSize = 500;
 
     public static KeyValue? PairOf(OperationResult result) =>
-        result is RangeOperationResult { Result.Pairs: [KeyValue pair] } ? pair : null;
+        result is RangeResult { Pairs: [KeyValue pair] } ? pair : null;
 
     /// <summary>The least key after this one.</summary>
     public static byte[] After(ReadOnlyMemory<byte> key) => [.. key.Span, 0];
@@ -134,7 +134,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     {
         TransactionResult read = await run(new Transaction([], [new RangeOperation(query)], []), token)
             .ConfigureAwait(false);
-        return ((RangeOperationResult)read.Results[0]).Result with { Revision = read.Revision };
+        return (RangeResult)read.Results[0] with { Revision = read.Revision };
     }
 
     private JobInfo? Shown(string? id, StoredJob job, JobState? wanted) =>

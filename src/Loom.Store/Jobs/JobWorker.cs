@@ -24,7 +24,7 @@ public sealed class JobWorker : IAsyncDisposable
     // A hint only, so threads may race on it.
     private int choice = 1;
 
-    internal JobWorker(ILoomStore store, JobQueue queue, JobWorkerOptions options)
+    internal JobWorker(ILoomStore store, LoomJobs queue, JobWorkerOptions options)
     {
         Parts = new WorkerParts(
             store,

@@ -6,7 +6,7 @@ namespace Loom.Store.Jobs;
 /// What a worker knows of its queue, kept current by one watch on the local replica. It only proposes work: the store
 /// decides each claim, so a stale view costs a transaction and never a job. Safe from any thread.
 /// </summary>
-internal sealed class QueueView(ILoomStore store, JobQueue queue)
+internal sealed class QueueView(ILoomStore store, LoomJobs queue)
 {
     private readonly JobKeys keys = queue.Keys;
     private readonly Lock gate = new();

@@ -4,7 +4,7 @@ namespace Loom.Store;
 /// Runs a transaction on a cluster, as <see cref="ILoomStore.TransactAsync(Transaction, ReadConsistency?, CancellationToken)"/>
 /// does. One that only reads must be linearizable.
 /// </summary>
-public delegate ValueTask<TransactionResult> TransactionRunner(
+internal delegate ValueTask<TransactionResult> TransactionRunner(
     Transaction transaction,
     CancellationToken cancellationToken
 );

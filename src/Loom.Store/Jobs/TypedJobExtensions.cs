@@ -14,7 +14,7 @@ public static class TypedJobExtensions
     /// <summary>Adds a job to a transaction, and returns its id.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static string Enqueue<T>(
-        this JobQueue queue,
+        this LoomJobs queue,
         TransactionBuilder transaction,
         T payload,
         JobOptions? options = null
@@ -22,7 +22,7 @@ public static class TypedJobExtensions
 
     /// <summary>Adds a job to a transaction, and returns its id.</summary>
     public static string Enqueue<T>(
-        this JobQueue queue,
+        this LoomJobs queue,
         TransactionBuilder transaction,
         T payload,
         JsonTypeInfo<T> type,
@@ -32,7 +32,7 @@ public static class TypedJobExtensions
     /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<EnqueueResult> EnqueueAsync<T>(
-        this JobQueue queue,
+        this LoomJobs queue,
         T payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
@@ -40,7 +40,7 @@ public static class TypedJobExtensions
 
     /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
     public static ValueTask<EnqueueResult> EnqueueAsync<T>(
-        this JobQueue queue,
+        this LoomJobs queue,
         T payload,
         JsonTypeInfo<T> type,
         JobOptions? options = null,
@@ -50,7 +50,7 @@ public static class TypedJobExtensions
     /// <summary>Adds or changes a recurring job.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<JobSchedule> ScheduleAsync<T>(
-        this JobQueue queue,
+        this LoomJobs queue,
         string name,
         string cron,
         T payload,

@@ -97,8 +97,9 @@ internal sealed class Campaign
                 .RunAsync(() => Line.EnterAsync(lease.Id, value, lives.Token), lives.Token)
                 .ConfigureAwait(false);
             Revision at = await Line.TryWaitAsync(claim, waits.Token, lives.Token).ConfigureAwait(false);
+            LoomStatus status = await store.Maintenance.StatusAsync(lives.Token).ConfigureAwait(false);
             return lease.Lives
-                ? new LockHandle(store, Name, lease, claim, at, log)
+                ? new LockHandle(store, Name, lease, claim, status.Epoch, at, log)
                 : throw FenceFaults.ClaimLost(claim.Key);
         }
         catch (OperationCanceledException exception)

@@ -48,7 +48,7 @@ internal sealed class Fence(FencingToken token)
 
         if (IsMoreThanReads(transaction.Failure))
         {
-            return result.Results is [NestedResult { Result: { Succeeded: true } nested }]
+            return result.Results is [TransactionResult { Succeeded: true } nested]
                 ? result with
                 {
                     Results = nested.Results,
@@ -57,8 +57,7 @@ internal sealed class Fence(FencingToken token)
         }
 
         bool stood =
-            result.Results is [RangeOperationResult { Result.Pairs: [KeyValue claim] }, ..]
-            && claim.CreateRevision == token.Revision;
+            result.Results is [RangeResult { Pairs: [KeyValue claim] }, ..] && claim.CreateRevision == token.Revision;
         return stood ? result with { Results = [.. result.Results.Skip(1)] } : null;
     }
 

@@ -193,7 +193,7 @@ public sealed class FencedStore
         }
 
         await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
-        long epoch = store.Status.Epoch;
+        long epoch = (await store.Maintenance.StatusAsync(cancellationToken).ConfigureAwait(false)).Epoch;
         if (epoch != fence.Token.Epoch)
         {
             throw FenceFaults.OtherEpoch(fence.Token, epoch);

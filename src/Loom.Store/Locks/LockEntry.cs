@@ -8,7 +8,7 @@ namespace Loom.Store;
 /// <param name="Value">What the key holds.</param>
 /// <param name="Revision">The store's revision at which the claim was known to be there.</param>
 /// <param name="Entered">False: it was there before, by the same lease.</param>
-public sealed record LockEntry(
+internal sealed record LockEntry(
     ReadOnlyMemory<byte> Key,
     Revision CreateRevision,
     long Lease,

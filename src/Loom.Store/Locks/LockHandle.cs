@@ -1,6 +1,5 @@
 using Loom.Store.Diagnostics;
 using Loom.Store.Locks;
-using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store;
@@ -22,14 +21,22 @@ public sealed class LockHandle : IAsyncDisposable
     private readonly Task watching;
     private int disposed;
 
-    internal LockHandle(ILoomStore store, string name, RenewedLease lease, LockEntry claim, Revision since, ILogger log)
+    internal LockHandle(
+        ILoomStore store,
+        string name,
+        RenewedLease lease,
+        LockEntry claim,
+        long epoch,
+        Revision since,
+        ILogger log
+    )
     {
         this.store = store;
         this.lease = lease;
         this.claim = claim;
         this.log = log;
         Name = name;
-        Token = new FencingToken(store.Status.Epoch, claim.CreateRevision, claim.Key);
+        Token = new FencingToken(epoch, claim.CreateRevision, claim.Key);
         Store = new FencedStore(store, Token, knowsEpoch: true, lost: OnRefused);
         watching = WatchAsync(since, stop.Token);
     }
@@ -97,11 +104,17 @@ public sealed class LockHandle : IAsyncDisposable
     {
         try
         {
-            while (await WatchKeyAsync(since.Next, stopped).ConfigureAwait(false))
+            while (await LockQueue.DeletionAsync(store, claim.Key, since, stopped).ConfigureAwait(false) is not null)
             {
                 // The history is gone: what matters is whether the key is still there.
                 await Task.Delay(WatchPause, stopped).ConfigureAwait(false);
-                RangeResult range = store.Range(new RangeQuery(KeyRange.Single(claim.Key)) { KeysOnly = true });
+                RangeResult range = await store
+                    .RangeAsync(
+                        new RangeQuery(KeyRange.Single(claim.Key)) { KeysOnly = true },
+                        ReadConsistency.Local,
+                        stopped
+                    )
+                    .ConfigureAwait(false);
                 if (range.Pairs is not [KeyValue pair] || pair.CreateRevision != claim.CreateRevision)
                 {
                     break;
@@ -117,32 +130,6 @@ public sealed class LockHandle : IAsyncDisposable
             await LoseAsync("this member cannot follow it any more: " + exception.Message).ConfigureAwait(false);
         }
         catch (OperationCanceledException) { }
-    }
-
-    /// <summary>False: the key was deleted. True: the watch lost its history.</summary>
-    private async ValueTask<bool> WatchKeyAsync(Revision from, CancellationToken stopped)
-    {
-        try
-        {
-            await foreach (
-                WatchBatch batch in store
-                    .WatchAsync(new WatchQuery(KeyRange.Single(claim.Key)) { From = from, Puts = false }, stopped)
-                    .ConfigureAwait(false)
-            )
-            {
-                if (!batch.IsProgress)
-                {
-                    return false;
-                }
-            }
-
-            throw Faults.Closed();
-        }
-        catch (LoomException end)
-        {
-            LockQueue.RequireResumable(end);
-            return true;
-        }
     }
 
     private async ValueTask LoseAsync(string why)

@@ -21,10 +21,8 @@ namespace Loom.Store;
 /// <para>Any replica's state can tell whether a claim comes first. Create revisions only grow, so once no claim is
 /// before it, none ever will be (F3).</para>
 /// </remarks>
-public sealed class LockQueue
+internal sealed class LockQueue
 {
-    private const long OwnKey = 0;
-    private const long KeyBefore = 1;
     private const int MaxBrokenWatches = 5;
     private const int MaxLostAnswers = 3;
 
@@ -75,7 +73,7 @@ public sealed class LockQueue
                 return new LockEntry(key, result.Revision, lease, value, result.Revision, Entered: true);
             }
 
-            if (result.Results is [RangeOperationResult { Result.Pairs: [KeyValue pair] }])
+            if (result.Results is [RangeResult { Pairs: [KeyValue pair] }])
             {
                 return new LockEntry(key, pair.CreateRevision, lease, pair.Value, result.Revision, Entered: false);
             }
@@ -165,22 +163,12 @@ public sealed class LockQueue
                 From = range.Revision.Next,
             };
             bool goesOn = true;
-            await using LoomWatchStream stream = store.OpenWatches();
-            stream.Add(OwnKey, query);
-            while (goesOn && await stream.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+            await using IAsyncEnumerator<WatchBatch> watch = store
+                .WatchAsync(query, cancellationToken)
+                .GetAsyncEnumerator(cancellationToken);
+            while (goesOn && await NextAsync(watch).ConfigureAwait(false) is null)
             {
-                if (!stream.TryRead(out WatchMessage? message))
-                {
-                    continue;
-                }
-
-                if (message!.End is { } end)
-                {
-                    RequireResumable(end);
-                    break;
-                }
-
-                foreach (WatchEvent change in message.Batch!.Events)
+                foreach (WatchEvent change in watch.Current.Events)
                 {
                     if (seen is null || change.Kind == WatchEventKind.Delete)
                     {
@@ -188,7 +176,7 @@ public sealed class LockQueue
                         break;
                     }
 
-                    yield return last = new LeaderSeen(change.Pair, message.Batch.Current);
+                    yield return last = new LeaderSeen(change.Pair, watch.Current.Current);
                 }
             }
         }
@@ -260,11 +248,7 @@ public sealed class LockQueue
             .TransactAsync(look, ReadConsistency.AtLeast(claim.Revision), cancellationToken)
             .ConfigureAwait(false);
         if (
-            result.Results
-                is not [
-                    RangeOperationResult { Result.Pairs: [KeyValue own] },
-                    RangeOperationResult { Result.Pairs: var others },
-                ]
+            result.Results is not [RangeResult { Pairs: [KeyValue own] }, RangeResult { Pairs: var others }]
             || own.CreateRevision != claim.CreateRevision
         )
         {
@@ -284,29 +268,39 @@ public sealed class LockQueue
         CancellationToken cancellationToken
     )
     {
-        await using LoomWatchStream stream = store.OpenWatches();
-        stream.Add(OwnKey, new WatchQuery(KeyRange.Single(own)) { From = at.Next, Puts = false });
-        stream.Add(KeyBefore, new WatchQuery(KeyRange.Single(before)) { From = at.Next, Puts = false });
-        while (await stream.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+        using CancellationTokenSource either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task<LoomException?>[] watches =
+        [
+            DeletionAsync(store, own, at, either.Token),
+            DeletionAsync(store, before, at, either.Token),
+        ];
+        Task<LoomException?> first = await Task.WhenAny(watches).ConfigureAwait(false);
+
+        // Both watches are closed before the caller goes on. The other one can only have been cancelled, or say the same.
+        await either.CancelAsync().ConfigureAwait(false);
+        await ((Task)Task.WhenAll(watches)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return await first.ConfigureAwait(false);
+    }
+
+    /// <summary>Waits until a key is deleted after a revision. Null: it was; else why the watch cannot tell.</summary>
+    public static async Task<LoomException?> DeletionAsync(
+        ILoomStore store,
+        ReadOnlyMemory<byte> key,
+        Revision after,
+        CancellationToken cancellationToken
+    )
+    {
+        WatchQuery query = new(KeyRange.Single(key)) { From = after.Next, Puts = false };
+        await using IAsyncEnumerator<WatchBatch> watch = store
+            .WatchAsync(query, cancellationToken)
+            .GetAsyncEnumerator(cancellationToken);
+        LoomException? end;
+        do
         {
-            if (!stream.TryRead(out WatchMessage? message))
-            {
-                continue;
-            }
-
-            if (message!.End is { } end)
-            {
-                RequireResumable(end);
-                return end;
-            }
-
-            if (!message.Batch!.IsProgress)
-            {
-                return null;
-            }
-        }
-
-        throw Faults.Closed();
+            end = await NextAsync(watch).ConfigureAwait(false);
+        } while (end is null && watch.Current.IsProgress);
+        return end;
     }
 
     private async ValueTask<(bool Held, Revision Revision)> GuardedAsync(
@@ -326,13 +320,19 @@ public sealed class LockQueue
     }
 
     /// <summary>
-    /// A watch that lost its history is begun anew from what is there; a member that ends serves no other one.
+    /// Null: the watch has a batch. Else it has lost its history, and the caller begins anew from what is there. Any other
+    /// end is thrown: a member that ends serves no other watch.
     /// </summary>
-    internal static void RequireResumable(LoomException end)
+    private static async ValueTask<LoomException?> NextAsync(IAsyncEnumerator<WatchBatch> watch)
     {
-        if (end.Code is not (LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost))
+        try
         {
-            throw end;
+            return await watch.MoveNextAsync().ConfigureAwait(false) ? null : throw Faults.Closed();
+        }
+        catch (LoomException end)
+            when (end.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost)
+        {
+            return end;
         }
     }
 }

@@ -4,7 +4,7 @@ namespace Loom.Store;
 /// An answer takes more memory than the query allows (<see cref="RangeQuery.MaxBytes"/>). Page with a limit, or
 /// allow more.
 /// </summary>
-public sealed class AnswerTooLargeException : LoomException
+internal sealed class AnswerTooLargeException : LoomException
 {
     /// <summary>Creates it.</summary>
     public AnswerTooLargeException(string message, long bytes)

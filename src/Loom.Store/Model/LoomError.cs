@@ -8,7 +8,7 @@ namespace Loom.Store;
 /// <param name="Title">What happened, in a few words.</param>
 /// <param name="Cause">Why, in whole sentences.</param>
 /// <param name="Fix">What to do, in whole sentences.</param>
-public sealed record LoomError(LoomErrorCode Code, string Title, string Cause, string Fix)
+internal sealed record LoomError(LoomErrorCode Code, string Title, string Cause, string Fix)
 {
     /// <summary>The explanation of each code, in the order of the numbers.</summary>
     public static IReadOnlyList<LoomError> All => ErrorTable.All;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Loom.Store;
 
 /// <summary>
-/// What went wrong. Numbers are stable: LOOM1007 is <see cref="NoQuorum"/> for ever. <see cref="LoomError.Find"/> gives
+/// What went wrong. Numbers are stable: LOOM1007 is <see cref="NoQuorum"/> for ever. <c>loom explain</c> gives
 /// the cause of each and what to do.
 /// </summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LoomErrorCode>))]

@@ -5,6 +5,6 @@ namespace Loom.Store;
 /// <summary>Answer of one operation.</summary>
 [JsonDerivedType(typeof(PutResult), "put")]
 [JsonDerivedType(typeof(DeleteResult), "delete")]
-[JsonDerivedType(typeof(RangeOperationResult), "range")]
-[JsonDerivedType(typeof(NestedResult), "transaction")]
+[JsonDerivedType(typeof(RangeResult), "range")]
+[JsonDerivedType(typeof(TransactionResult), "transaction")]
 public abstract record OperationResult;

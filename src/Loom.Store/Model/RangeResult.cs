@@ -1,7 +1,7 @@
 namespace Loom.Store;
 
 /// <summary>Answer to a range query, at one consistent revision.</summary>
-public sealed record RangeResult
+public sealed record RangeResult : OperationResult
 {
     /// <summary>The store's current revision at the time of the read (also when an old one was read).</summary>
     public required Revision Revision { get; init; }

@@ -1,7 +1,7 @@
 namespace Loom.Store;
 
 /// <summary>Answer to a transaction.</summary>
-public sealed record TransactionResult
+public sealed record TransactionResult : OperationResult
 {
     /// <summary>Revision after it; one more than before only if something changed.</summary>
     public required Revision Revision { get; init; }

@@ -169,7 +169,7 @@ internal static class TransactionRule
                     result = deleted;
                     break;
                 case RangeOperation range:
-                    result = wantsResult ? new RangeOperationResult(RangeRule.Run(range.Query, reads)) : null;
+                    result = wantsResult ? RangeRule.Run(range.Query, reads) : null;
                     break;
                 case NestedOperation nested:
                     bool held = path[at];
@@ -189,14 +189,12 @@ internal static class TransactionRule
                     }
 
                     result = wantsResult
-                        ? new NestedResult(
-                            new TransactionResult
-                            {
-                                Revision = new Revision(reads.Revision),
-                                Succeeded = held,
-                                Results = inner,
-                            }
-                        )
+                        ? new TransactionResult
+                        {
+                            Revision = new Revision(reads.Revision),
+                            Succeeded = held,
+                            Results = inner,
+                        }
                         : null;
                     break;
                 default:

@@ -3,7 +3,7 @@ using Loom.Store.Tracing;
 namespace Loom.Store;
 
 /// <summary>
-/// Holds the writes that were made since <see cref="LoomCluster.RecordWrites"/>. It takes the first 1,000 and ignores the
+/// Holds the writes that were made since <see cref="ILoomDiagnostics.RecordWrites"/>. It takes the first 1,000 and ignores the
 /// rest. Only the innermost of nested recorders gets a write. Safe from any thread.
 /// </summary>
 public sealed class WriteRecorder : IDisposable

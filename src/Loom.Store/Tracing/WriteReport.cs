@@ -4,8 +4,8 @@ namespace Loom.Store;
 
 /// <summary>
 /// Where the time of one write went, and which members had it on their disks. Each duration was measured on one
-/// machine, so the clocks of the members may differ. <see cref="LoomCluster.RecordWrites"/> and
-/// <see cref="LoomCluster.SlowestWritesAsync"/> give reports.
+/// machine, so the clocks of the members may differ. <see cref="ILoomDiagnostics.RecordWrites"/> and
+/// <see cref="ILoomDiagnostics.SlowestWritesAsync"/> give reports.
 /// </summary>
 public sealed record WriteReport
 {

@@ -104,7 +104,8 @@ internal sealed class Commit
 
         if (refusal.Code == LoomErrorCode.FutureRevision)
         {
-            return !ReadsBeyond(own, store.Status.Revision.Number);
+            LoomStatus status = await store.Maintenance.StatusAsync(ct).ConfigureAwait(false);
+            return !ReadsBeyond(own, status.Revision.Number);
         }
 
         // The store checks puts before the guard. A put that keeps a lease fails first if its record has ended.

@@ -47,7 +47,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
 
     private Transaction? DeleteIfStale(KeyValue scanned)
     {
-        if (writer.Store.Get(scanned.Key) is not { } entry)
+        if (writer.Store.GetNow(scanned.Key) is not { } entry)
         {
             return null;
         }

@@ -83,11 +83,12 @@ public sealed partial class LoomMap<
     public LoomMap<TKey, TValue> Under(FencedStore fence) => new(Writer.Of(fence), Layout);
 
     /// <summary>Reads this replica, now. Returns the default of the type if the key is missing.</summary>
+    /// <remarks>On a store that is no <see cref="ILoomReplica"/>, <c>Get</c> and <c>GetRecord</c> block the thread.</remarks>
     /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = Store.Get(Layout.KeyOf(id));
+        KeyValue? pair = Store.GetNow(Layout.KeyOf(id));
         return Layout.ReadNewest(Source.Reader, id, ref pair);
     }
 
@@ -96,7 +97,7 @@ public sealed partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        return RecordOf(key, id, Store.Get(Layout.KeyOf(id)));
+        return RecordOf(key, id, Store.GetNow(Layout.KeyOf(id)));
     }
 
     /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
@@ -171,7 +172,7 @@ public sealed partial class LoomMap<
         catch (LoomException fault) when (fault.Code == LoomErrorCode.Compacted)
         {
             // The chunks of the value are history, too. The reader gets the exception that it knows from watches.
-            throw new WatchCompactedException(fault.Text, Store.Status.CompactRevision);
+            throw new WatchCompactedException(fault.Text, Store.StatusNow().CompactRevision);
         }
     }
 }

@@ -29,7 +29,7 @@ public static partial class LoomStoreExtensions
     ) => Checked(store).GetAsync(KeyText.Bytes(key), consistency, cancellationToken);
 
     /// <summary>Reads this replica, now. Returns null if the key is missing.</summary>
-    public static KeyValue? Get(this ILoomStore store, string key) => Checked(store).Get(KeyText.Bytes(key));
+    public static KeyValue? Get(this ILoomReplica store, string key) => Checked(store).Get(KeyText.Bytes(key));
 
     /// <summary>Reads a range, linearizable. A <see cref="KeyRange"/> is a query, too.</summary>
     public static ValueTask<RangeResult> RangeAsync(
@@ -97,7 +97,7 @@ public static partial class LoomStoreExtensions
 
     /// <summary>Grants a lease with a new id. Its time is rounded up to whole seconds, and is at least 2 s by default.</summary>
     public static ValueTask<LeaseGrant> GrantAsync(
-        this LoomLeases leases,
+        this ILoomLeases leases,
         TimeSpan timeToLive,
         CancellationToken cancellationToken
     ) => Checked(leases).GrantAsync(timeToLive, id: 0, cancellationToken);

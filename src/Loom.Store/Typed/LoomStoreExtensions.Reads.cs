@@ -13,21 +13,21 @@ public static partial class LoomStoreExtensions
     /// </summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static T? Get<T>(this ILoomStore store, string key) =>
+    public static T? Get<T>(this ILoomReplica store, string key) =>
         PlainRecords.Get(store, key, PlainValues.Of<T>(), out _);
 
-    /// <inheritdoc cref="Get{T}(ILoomStore, string)"/>
-    public static T? Get<T>(this ILoomStore store, string key, JsonTypeInfo<T> type) =>
+    /// <inheritdoc cref="Get{T}(ILoomReplica, string)"/>
+    public static T? Get<T>(this ILoomReplica store, string key, JsonTypeInfo<T> type) =>
         PlainRecords.Get(store, key, LoomSerializer.Json(type), out _);
 
     /// <summary>Reads this replica, now, with the revision of the value. Returns null if the key is missing.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static LoomRecord<string, T>? GetRecord<T>(this ILoomStore store, string key) =>
+    public static LoomRecord<string, T>? GetRecord<T>(this ILoomReplica store, string key) =>
         PlainRecords.GetRecord(store, key, PlainValues.Of<T>());
 
-    /// <inheritdoc cref="GetRecord{T}(ILoomStore, string)"/>
-    public static LoomRecord<string, T>? GetRecord<T>(this ILoomStore store, string key, JsonTypeInfo<T> type) =>
+    /// <inheritdoc cref="GetRecord{T}(ILoomReplica, string)"/>
+    public static LoomRecord<string, T>? GetRecord<T>(this ILoomReplica store, string key, JsonTypeInfo<T> type) =>
         PlainRecords.GetRecord(store, key, LoomSerializer.Json(type));
 
     /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>

@@ -15,7 +15,7 @@ internal static class PlainRecords
     private static Buffers? spare;
 
     /// <summary>Reads without a copy of key or value on the heap.</summary>
-    public static T? Get<T>(ILoomStore store, string key, ILoomSerializer<T> serializer, out Revision revision)
+    public static T? Get<T>(ILoomReplica store, string key, ILoomSerializer<T> serializer, out Revision revision)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(key);
@@ -34,7 +34,7 @@ internal static class PlainRecords
         return value;
     }
 
-    public static LoomRecord<string, T>? GetRecord<T>(ILoomStore store, string key, ILoomSerializer<T> serializer)
+    public static LoomRecord<string, T>? GetRecord<T>(ILoomReplica store, string key, ILoomSerializer<T> serializer)
     {
         T? value = Get(store, key, serializer, out Revision revision);
         return revision == default ? null : new LoomRecord<string, T>(key, value!, revision);

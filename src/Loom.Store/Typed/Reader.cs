@@ -13,9 +13,9 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     }
 
     public KeyValue? Get(ReadOnlyMemory<byte> key) =>
-        Transaction is null ? Store.Get(key) : Transaction.Get(Store, key);
+        Transaction is null ? Store.GetNow(key) : Transaction.Get(Store, key);
 
-    public RangeResult Range(RangeQuery query) => Transaction?.Range(Store, query) ?? Store.Range(query);
+    public RangeResult Range(RangeQuery query) => Transaction?.Range(Store, query) ?? Store.RangeNow(query);
 
     /// <summary>A transaction waits for nothing: its commit finds a stale read out.</summary>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>

@@ -40,7 +40,8 @@ internal sealed class SharedLeases
         for (int tries = 1; ; tries++)
         {
             ct.ThrowIfCancellationRequested();
-            Shared lease = leases.Take(store, map, timeToLive.TotalSeconds);
+            long clusterTime = await ClusterTimeAsync(store, ct).ConfigureAwait(false);
+            Shared lease = leases.Take(store, map, timeToLive.TotalSeconds, clusterTime);
             long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
             try
             {
@@ -58,10 +59,9 @@ internal sealed class SharedLeases
     /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
     /// slack away from all others of its map, whatever times the callers ask for.
     /// </summary>
-    private Shared Take(ILoomStore store, string map, double seconds)
+    private Shared Take(ILoomStore store, string map, double seconds, long clusterTime)
     {
         double slack = Math.Max(1, seconds / 100);
-        long clusterTime = ClusterTime(store);
         TimeSpan now = store.Time.GetElapsedTime(0);
         lock (gate)
         {
@@ -101,7 +101,7 @@ internal sealed class SharedLeases
             // The store refuses what is too long, with its own message.
             TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
             LeaseGrant grant = await store.Leases.GrantAsync(time).ConfigureAwait(false);
-            long clusterTime = ClusterTime(store);
+            long clusterTime = await ClusterTimeAsync(store, CancellationToken.None).ConfigureAwait(false);
             lock (gate)
             {
                 lease.GrantedAt = clusterTime;
@@ -121,9 +121,9 @@ internal sealed class SharedLeases
         }
     }
 
-    private static long ClusterTime(ILoomStore store)
+    private static async ValueTask<long> ClusterTimeAsync(ILoomStore store, CancellationToken ct)
     {
-        RaftNodeStatus raft = store.Status.Raft;
+        RaftNodeStatus raft = (await store.Maintenance.StatusAsync(ct).ConfigureAwait(false)).Raft;
         return Math.Max(raft.LogTime, raft.ClusterTime);
     }
 

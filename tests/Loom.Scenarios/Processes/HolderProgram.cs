@@ -48,7 +48,7 @@ internal static class HolderProgram
         {
             if (command == "transfer" && store.Status.Raft.Role == NodeRole.Leader)
             {
-                await store.TransferLeadershipAsync();
+                await store.Cluster.TransferLeadershipAsync();
                 await Console.Out.WriteLineAsync("transferred");
             }
         }

@@ -30,7 +30,7 @@ internal sealed class AdviceTests
         string empty = await RefusedAsync("LOOM1002", "get", "");
         Assert.That(await Advice.FollowAsync(empty, "loom get --prefix ''", node.Endpoint), Is.EqualTo("a\t1\n"));
 
-        await node.Store.CompactAsync(await node.Store.PutAsync("a"u8.ToArray(), "2"u8.ToArray()));
+        await node.Store.Maintenance.CompactAsync(await node.Store.PutAsync("a"u8.ToArray(), "2"u8.ToArray()));
         Assert.That(await RefusedAsync("LOOM1012", "get", "a", "--rev", "2"), Does.Contain("or without one"));
         Assert.That(await RefusedAsync("LOOM1013", "get", "a", "--rev", "99"), Does.Contain("or none"));
         Assert.That((await LoomAsync("get", "a")).Output, Is.EqualTo("a\t2\n"));
@@ -106,7 +106,7 @@ internal sealed class AdviceTests
     [Test]
     public async Task Alarms()
     {
-        await node.Store.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(0x1001));
+        await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(0x1001));
         string refused = await RefusedAsync("LOOM1024", "put", "a", "2");
         Assert.That(
             refused,
@@ -120,7 +120,7 @@ internal sealed class AdviceTests
         await Advice.FollowAsync(refused, "etcdctl alarm disarm", node.Endpoint);
         Assert.That((await LoomAsync("put", "a", "2")).Code, Is.Zero);
 
-        await node.Store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
+        await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
         Assert.That(await RefusedAsync("LOOM1023", "put", "a", "3"), Does.Contain("etcdctl alarm disarm"));
         string status = (await LoomAsync("status")).Output;
         Assert.That(status, Does.Contain("A call raised it"));

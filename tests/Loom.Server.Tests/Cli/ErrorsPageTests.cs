@@ -48,7 +48,7 @@ internal sealed class ErrorsPageTests
     private static string Page()
     {
         StringBuilder text = new(
-            "# Errors\n\nEach error has a code that never changes. `loom explain CODE` shows the same text, and in the library `LoomError.Find`. Made from `ErrorTable` and `AuthErrorTable` in `Loom.Store/Model`.\n"
+            "# Errors\n\nEach error has a code that never changes. `loom explain CODE` shows the same text. Made from `ErrorTable` and `AuthErrorTable` in `Loom.Store/Model`.\n"
         );
         foreach (LoomError error in LoomError.All)
         {

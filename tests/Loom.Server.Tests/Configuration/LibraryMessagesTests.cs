@@ -16,7 +16,7 @@ namespace Loom.Server.Tests.Configuration;
 [TestFixture]
 internal sealed class LibraryMessagesTests
 {
-    [TestCase(typeof(ILoomStore))]
+    [TestCase(typeof(ILoomReplica))]
     [TestCase(typeof(IRaftNode))]
     public void A_message_that_names_a_flag_names_the_option_as_well(Type type)
     {

@@ -315,7 +315,7 @@ internal sealed class DenialTests
         node = await TestNode.StartAsync(
             options: new LoomOptions { PasswordCost = 4, AuthTokenTimeToLive = TimeSpan.FromDays(1) }
         );
-        LoomAuth auth = node.Store.Auth;
+        ILoomAuth auth = node.Store.Auth;
         await auth.AddUserAsync("root", Password);
         await auth.GrantRoleAsync("root", "root");
         await auth.AddUserAsync("ann", Password);
@@ -516,7 +516,7 @@ internal sealed class DenialTests
     public async Task An_open_watch_is_canceled_when_its_permission_goes()
     {
         await using TestNode other = await TestNode.StartAsync(options: new LoomOptions { PasswordCost = 4 });
-        LoomAuth auth = other.Store.Auth;
+        ILoomAuth auth = other.Store.Auth;
         await auth.AddUserAsync("root", Password);
         await auth.GrantRoleAsync("root", "root");
         await auth.AddUserAsync("ann", Password);

@@ -184,7 +184,7 @@ internal sealed class EtcdctlAuthTests
 
     private async Task SetUpAsync()
     {
-        Loom.Store.LoomAuth auth = node.Store.Auth;
+        Loom.Store.ILoomAuth auth = node.Store.Auth;
         await auth.AddUserAsync("root", "pr");
         await auth.GrantRoleAsync("root", "root");
         await auth.AddUserAsync("ann", "pa");

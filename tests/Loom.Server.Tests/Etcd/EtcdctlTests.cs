@@ -139,8 +139,8 @@ internal sealed class EtcdctlTests
         await using TestNode own = await TestNode.StartAsync();
         string Ctl(params string[] arguments) => Interop.Run("etcdctl", ["--endpoints", own.Endpoint, .. arguments]);
         Assert.That(Ctl("alarm", "list"), Is.Empty);
-        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, new MemberId(7));
-        await own.Store.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, new MemberId(7));
+        await own.Store.Maintenance.RaiseAlarmAsync(Loom.Store.AlarmKind.NoSpace, new MemberId(7));
+        await own.Store.Maintenance.RaiseAlarmAsync(Loom.Store.AlarmKind.LowDisk, new MemberId(7));
         Assert.That(Ctl("alarm", "list"), Is.EqualTo("memberID:7 alarm:NOSPACE \n"), "both of ours are one of etcd's");
         Assert.That(Ctl("endpoint", "status"), Does.Contain("memberID:7 alarm:NOSPACE "));
         Assert.That(

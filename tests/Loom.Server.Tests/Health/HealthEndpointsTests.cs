@@ -49,27 +49,27 @@ internal sealed class HealthEndpointsTests
     public async Task An_alarm_makes_the_node_unwell_in_etcd_s_words()
     {
         await using TestNode node = await TestNode.StartAsync();
-        await node.Store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(7));
+        await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(7));
         Assert.That(
             await GetAsync(node, "/health"),
             Is.EqualTo((503, "{\"health\":\"false\",\"reason\":\"ALARM NOSPACE\"}"))
         );
         Assert.That((await GetAsync(node, "/health?exclude=NOSPACE")).Status, Is.EqualTo(200));
         Assert.That((await GetAsync(node, "/readyz")).Status, Is.EqualTo(200), "it serves reads and deletes");
-        await node.Store.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(7));
-        await node.Store.RaiseAlarmAsync(AlarmKind.LowDisk, new MemberId(7));
+        await node.Store.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(7));
+        await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.LowDisk, new MemberId(7));
         Assert.That(
             (await GetAsync(node, "/health")).Status,
             Is.EqualTo(200),
             "the disk of another member stops nothing here"
         );
-        await node.Store.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
+        await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
         Assert.That((await GetAsync(node, "/health")).Body, Does.Contain("ALARM CORRUPT"));
         Assert.That(
             (await GetAsync(node, "/readyz")).Body,
             Does.Contain("[-]data_corruption failed: alarm activated: CORRUPT")
         );
-        await node.Store.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
+        await node.Store.Maintenance.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(7));
         Assert.That((await GetAsync(node, "/readyz")).Status, Is.EqualTo(200));
     }
 

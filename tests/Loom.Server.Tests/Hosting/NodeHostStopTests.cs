@@ -30,7 +30,7 @@ internal sealed class NodeHostStopTests
             Store = new LoomOptions { DataDirectory = Path.GetTempPath() },
         };
         LoomStore inner = ImmediateNode.OpenStore();
-        ILoomStore slow = DispatchProxy.Create<ILoomStore, SlowStore>();
+        ILoomReplica slow = DispatchProxy.Create<ILoomReplica, SlowStore>();
         FakeTimeProvider time = new();
         ((SlowStore)slow).Inner = inner;
         ((SlowStore)slow).Time = time;
@@ -65,7 +65,7 @@ internal sealed class NodeHostStopTests
 
         public TimeProvider Time { get; set; } = null!;
 
-        public ILoomStore Inner { get; set; } = null!;
+        public ILoomReplica Inner { get; set; } = null!;
 
         public TaskCompletionSource Ready { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -89,16 +89,18 @@ internal sealed class NodeHostStopTests
                             Members = [self, self with { Id = new MemberId(7), Name = "other" }],
                         },
                     };
-                case nameof(ILoomStore.As):
+                case nameof(ILoomReplica.As):
                     // As slow for every caller.
                     return this;
-                case nameof(ILoomStore.TransferLeadershipAsync):
-                    HandingOver.TrySetResult();
-                    return new ValueTask(Task.Delay(Timeout.Infinite, (CancellationToken)args![1]!));
-                case nameof(ILoomStore.RangeAsync):
+                // The start needs the real one, for the calls between members.
+                case "get_Cluster" when Ready.Task.IsCompleted:
+                    ILoomCluster cluster = Create<ILoomCluster, SlowCluster>();
+                    ((SlowCluster)cluster).Store = this;
+                    return cluster;
+                case nameof(ILoomReplica.RangeAsync):
                     Called.TrySetResult();
                     return new ValueTask<RangeResult>(new TaskCompletionSource<RangeResult>().Task);
-                case nameof(ILoomStore.ReadBarrierAsync):
+                case nameof(ILoomReplica.ReadBarrierAsync):
                     Ready.TrySetResult();
                     return targetMethod.Invoke(Inner, args);
                 case nameof(IAsyncDisposable.DisposeAsync):
@@ -108,6 +110,23 @@ internal sealed class NodeHostStopTests
                 default:
                     return targetMethod.Invoke(Inner, args);
             }
+        }
+    }
+
+    /// <summary>Never finishes a transfer of leadership.</summary>
+    internal class SlowCluster : DispatchProxy
+    {
+        public SlowStore Store { get; set; } = null!;
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            if (targetMethod!.Name != nameof(ILoomCluster.TransferLeadershipAsync))
+            {
+                return targetMethod.Invoke(Store.Inner.Cluster, args);
+            }
+
+            Store.HandingOver.TrySetResult();
+            return new ValueTask(Task.Delay(Timeout.Infinite, (CancellationToken)args![1]!));
         }
     }
 }

@@ -28,7 +28,7 @@ internal sealed class StoreOpeningTests
                     EtcdLimits.MaxRequestBytesLimit.ToString(System.Globalization.CultureInfo.InvariantCulture),
                 ])
             );
-            await using ILoomStore store = await StoreOpening.OpenAsync(
+            await using ILoomReplica store = await StoreOpening.OpenAsync(
                 settings,
                 NullLoggerFactory.Instance,
                 CancellationToken.None

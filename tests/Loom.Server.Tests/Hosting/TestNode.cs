@@ -54,7 +54,11 @@ internal sealed class TestNode : IAsyncDisposable
         return new TestNode(
             store,
             node,
-            await NodeServer.StartAsync(Task.FromResult<ILoomStore>(store), change?.Invoke(settings) ?? settings, tls),
+            await NodeServer.StartAsync(
+                Task.FromResult<ILoomReplica>(store),
+                change?.Invoke(settings) ?? settings,
+                tls
+            ),
             tls
         );
     }

@@ -177,13 +177,13 @@ internal sealed class MapLoomTests
 
         await member.LoomAsync("put", "first", "1");
         await CommandRun.OfAsync("put", "second", "2", "--endpoints", other, "--timeout", "60s");
-        ILoomStore orders = app.Services.GetRequiredKeyedService<ILoomStore>("orders");
+        ILoomReplica orders = app.Services.GetRequiredKeyedService<ILoomReplica>("orders");
         Assert.That(Keys(member.Store), Is.EqualTo((true, false)));
         Assert.That(Keys(orders), Is.EqualTo((false, true)));
         Assert.That((await member.AskAsync(member.Web + "/orders/livez")).Status, Is.EqualTo(HttpStatusCode.OK));
         EmbeddedClusterTests.RequireOnPage("named");
 
-        static (bool, bool) Keys(ILoomStore store) =>
+        static (bool, bool) Keys(ILoomReplica store) =>
             (store.Get("first"u8.ToArray()) is not null, store.Get("second"u8.ToArray()) is not null);
     }
 

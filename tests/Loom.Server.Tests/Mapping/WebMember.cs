@@ -52,7 +52,7 @@ internal sealed class WebMember : IAsyncDisposable
         set => app = value;
     }
 
-    public ILoomStore Store => App.Services.GetRequiredService<ILoomStore>();
+    public ILoomReplica Store => App.Services.GetRequiredService<ILoomReplica>();
 
     public string Web => $"http://127.0.0.1:{ports[0]}";
 

@@ -67,7 +67,7 @@ internal sealed partial class MetricsTests
         )
         {
             await using NodeServer server = await NodeServer.StartAsync(
-                Task.FromResult<ILoomStore>(store),
+                Task.FromResult<ILoomReplica>(store),
                 new ServeSettings
                 {
                     Store = new LoomOptions { Name = name, DataDirectory = directory },

@@ -88,13 +88,13 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
                 operation.Changed = transaction.Succeeded;
                 foreach (OperationResult result in transaction.Results)
                 {
-                    if (result is RangeOperationResult range)
+                    if (result is RangeResult range)
                     {
                         int key =
                             operation.Succeeded || operation.Conditions.Count == 0
                                 ? operation.Effects[0].Key
                                 : operation.Conditions[0].Key;
-                        Observe(operation, key, range.Result.Pairs.Count > 0 ? range.Result.Pairs[0] : null);
+                        Observe(operation, key, range.Pairs.Count > 0 ? range.Pairs[0] : null);
                     }
                 }
 

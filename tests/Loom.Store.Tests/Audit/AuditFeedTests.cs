@@ -38,9 +38,9 @@ internal sealed class AuditFeedTests : AuditFixture
         await ann.DeleteAsync(KeyRange.Prefix("nothing"));
         AssertRefused(async () => await ann.PutAsync(Bytes("c"), default, 0xAB), LoomErrorCode.LeaseNotFound);
         Revision last = (await root.DeleteAsync(KeyRange.Prefix("a/"))).Revision;
-        await root.CompactAsync(new Revision(3));
-        await root.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
-        await root.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
+        await root.Maintenance.CompactAsync(new Revision(3));
+        await root.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
+        await root.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1F));
         await root.Auth.ChangePasswordAsync("ann", "a new secret");
         await root.Auth.RevokePermissionAsync("all", KeyRange.All);
         await root.Auth.RevokeRoleAsync("ann", "all");
@@ -131,7 +131,9 @@ internal sealed class AuditFeedTests : AuditFixture
         AssertRefused(() => ReadAsync(store.As(LoomIdentity.Anonymous)), LoomErrorCode.AuthenticationRequired);
         await store.Auth.GrantRoleAsync("ann", "root");
         AuditQuery query = new() { Follow = true, After = (await ReadAsync(ann))[^1].Cursor };
-        await using IAsyncEnumerator<AuditRecord> feed = ann.Cluster.AuditAsync(query).GetAsyncEnumerator(limit.Token);
+        await using IAsyncEnumerator<AuditRecord> feed = ann
+            .Diagnostics.AuditAsync(query)
+            .GetAsyncEnumerator(limit.Token);
 
         await store.Leases.GrantAsync(TimeSpan.FromSeconds(2), 7);
         Assert.That(await NextLineAsync(feed), Does.StartWith("Host lease-grant lease=7"));

@@ -42,7 +42,7 @@ internal abstract class AuditFixture
     protected static async Task<List<AuditRecord>> ReadAllAsync(ILoomStore store, AuditQuery? query = null)
     {
         List<AuditRecord> records = [];
-        await foreach (AuditRecord record in store.Cluster.AuditAsync(query))
+        await foreach (AuditRecord record in store.Diagnostics.AuditAsync(query))
         {
             records.Add(record);
         }

@@ -86,7 +86,10 @@ internal sealed class AuditGapTests : AuditFixture
         {
             await PutAsync(store, "lost", "lost too");
             AssertLines(await ReadAsync(store), "gap reason=write-failed");
-            Assert.That(await store.Cluster.EventsAsync(default), Has.Some.Property("Name").EqualTo("AuditNotWritten"));
+            Assert.That(
+                await store.Diagnostics.EventsAsync(default),
+                Has.Some.Property("Name").EqualTo("AuditNotWritten")
+            );
             File.Delete(Folder);
             await PutAsync(store, "a");
         }
@@ -176,7 +179,7 @@ internal sealed class AuditGapTests : AuditFixture
         await using LoomStore store = await OpenAsync(retention: 1 << 20);
         await PutAsync(store, "first");
         await using IAsyncEnumerator<AuditRecord> slow = store
-            .Cluster.AuditAsync(new() { Follow = true })
+            .Diagnostics.AuditAsync(new() { Follow = true })
             .GetAsyncEnumerator();
         Assert.That(await NextLineAsync(slow), Is.EqualTo("Host put +first"));
 

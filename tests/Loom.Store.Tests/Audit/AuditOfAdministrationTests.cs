@@ -16,11 +16,11 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
         await Users.EnableAsync(store);
         ILoomStore root = store.As(LoomIdentity.OfUser("root"));
         AssertRefused(
-            async () => await store.As(LoomIdentity.OfUser("ann")).OpenBackupAsync(),
+            async () => await store.As(LoomIdentity.OfUser("ann")).Maintenance.OpenBackupAsync(),
             LoomErrorCode.PermissionDenied
         );
 
-        await (await root.OpenBackupAsync()).DisposeAsync();
+        await (await root.Maintenance.OpenBackupAsync()).DisposeAsync();
         MemberId stranger = new(0xAB);
         Assert.That(async () => await root.Cluster.RemoveAsync(stranger), Throws.InstanceOf<LoomException>());
 
@@ -60,7 +60,7 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
         // A member that has restarted does not know which of its files hold such records.
         await using LoomStore again = await OpenAsync(retention: 1 << 20);
         await using IAsyncEnumerator<AuditRecord> slow = again
-            .Cluster.AuditAsync(new() { Follow = true })
+            .Diagnostics.AuditAsync(new() { Follow = true })
             .GetAsyncEnumerator();
         while (await NextLineAsync(slow) != expected[0]) { }
 

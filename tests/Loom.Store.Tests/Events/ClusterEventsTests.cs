@@ -26,7 +26,7 @@ internal sealed class ClusterEventsTests
         await File.WriteAllBytesAsync(JournalPath, bytes);
 
         await using LoomStore store = await OpenAsync();
-        IReadOnlyList<LoomEvent> events = await store.Cluster.EventsAsync(default);
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(default);
 
         string[] names = [.. events.Select(e => e.Name)];
         Assert.That(
@@ -38,7 +38,7 @@ internal sealed class ClusterEventsTests
             Is.EqualTo(1),
             "the first start was in the damaged slot"
         );
-        Assert.That(await store.Cluster.EventsAsync(events[^1].Time.AddHours(1)), Is.Empty);
+        Assert.That(await store.Diagnostics.EventsAsync(events[^1].Time.AddHours(1)), Is.Empty);
     }
 
     [Test]
@@ -55,7 +55,10 @@ internal sealed class ClusterEventsTests
         }
 
         await using LoomStore again = await OpenAsync();
-        Assert.That((await again.Cluster.EventsAsync(default)).Count(e => e.Name == "MemberStarted"), Is.EqualTo(2));
+        Assert.That(
+            (await again.Diagnostics.EventsAsync(default)).Count(e => e.Name == "MemberStarted"),
+            Is.EqualTo(2)
+        );
     }
 
     [Test]
@@ -65,9 +68,9 @@ internal sealed class ClusterEventsTests
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
 
-        Assert.That(await store.As(LoomIdentity.OfUser("root")).Cluster.EventsAsync(default), Is.Not.Empty);
+        Assert.That(await store.As(LoomIdentity.OfUser("root")).Diagnostics.EventsAsync(default), Is.Not.Empty);
         Assert.That(
-            async () => await store.As(LoomIdentity.OfUser("ann")).Cluster.EventsAsync(default),
+            async () => await store.As(LoomIdentity.OfUser("ann")).Diagnostics.EventsAsync(default),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.PermissionDenied)
         );
     }
@@ -89,12 +92,12 @@ internal sealed class ClusterEventsTests
 
         await cluster.StopAsync(2);
         await UntilAsync(cluster[0], e => e is { Name: "MemberLost", Member: "m1" } && e.Text.Contains("m2 in dc2"));
-        Assert.That(await cluster[0].Cluster.EventsAsync(default), Has.None.Property("Member").EqualTo("m2"));
+        Assert.That(await cluster[0].Diagnostics.EventsAsync(default), Has.None.Property("Member").EqualTo("m2"));
 
         await cluster.StartAsync(2);
         await UntilAsync(cluster[0], e => e is { Name: "MemberBack", Member: "m1" });
         await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m2" });
-        Assert.That(await cluster[0].Cluster.EventsAsync(default), Is.Ordered.By("Time"));
+        Assert.That(await cluster[0].Diagnostics.EventsAsync(default), Is.Ordered.By("Time"));
 
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
@@ -105,7 +108,7 @@ internal sealed class ClusterEventsTests
     {
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         IReadOnlyList<LoomEvent> events;
-        while (!(events = await store.Cluster.EventsAsync(default)).Any(wanted))
+        while (!(events = await store.Diagnostics.EventsAsync(default)).Any(wanted))
         {
             Assert.That(limit.IsCancellationRequested, Is.False, string.Join('\n', events));
             await Task.Delay(50);

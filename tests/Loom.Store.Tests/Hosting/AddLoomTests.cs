@@ -21,7 +21,7 @@ internal sealed class AddLoomTests
                 .Services.AddLoom(options => options.DataDirectory = directory)
                 .Services.AddHostedService<EarlyUser>();
             using IHost host = builder.Build();
-            ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+            ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
             Assert.That(
                 () => store.Status,
                 Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Stopped)
@@ -31,6 +31,7 @@ internal sealed class AddLoomTests
 
             // The other hosted service was made before the store was open, and used it as soon as it started.
             Assert.That(store.Get("early"u8.ToArray()), Is.Not.Null);
+            Assert.That(host.Services.GetRequiredService<ILoomStore>(), Is.SameAs(store));
             HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
             using (Assert.EnterMultipleScope())
             {
@@ -144,7 +145,7 @@ internal sealed class AddLoomTests
     private static IConfigurationRoot Settings(Dictionary<string, string?> values) =>
         new ConfigurationBuilder().AddInMemoryCollection(values).Build();
 
-    private sealed class EarlyUser(ILoomStore store) : IHostedService
+    private sealed class EarlyUser(ILoomReplica store) : IHostedService
     {
         public async Task StartAsync(CancellationToken cancellationToken) =>
             await store.PutAsync("early"u8.ToArray(), "1"u8.ToArray(), cancellationToken: cancellationToken);

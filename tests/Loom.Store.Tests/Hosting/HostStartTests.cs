@@ -39,7 +39,7 @@ internal sealed class HostStartTests
 
         await old.DisposeAsync();
         await UntilAsync(host, HealthStatus.Healthy);
-        Assert.That(host.Services.GetRequiredService<ILoomStore>().Get("k"u8.ToArray()), Is.Not.Null);
+        Assert.That(host.Services.GetRequiredService<ILoomReplica>().Get("k"u8.ToArray()), Is.Not.Null);
         await host.StopAsync();
         Assert.That(log.Text, Does.Not.Contain("LOOM1010"), "Loom's own services wait for the store");
     }
@@ -106,9 +106,7 @@ internal sealed class HostStartTests
         await first.Cluster.ChangeAsync(
             new([
                 .. all[1..]
-                    .Select(m =>
-                        MemberStep.Add(LoomCluster.NewId(), m.Name, m.Datacenter, MemberRole.Joining, m.PeerUrls)
-                    ),
+                    .Select(m => MemberStep.Add(MemberId.New(), m.Name, m.Datacenter, MemberRole.Joining, m.PeerUrls)),
             ])
         );
         await using LoomStore second = await LoomStore.OpenAsync(Of(1));

@@ -38,8 +38,8 @@ internal sealed class KeyedStoresTests
         using (IHost host = builder.Build())
         {
             await host.StartAsync();
-            ILoomStore main = host.Services.GetRequiredService<ILoomStore>();
-            ILoomStore sessions = host.Services.GetRequiredKeyedService<ILoomStore>("sessions");
+            ILoomReplica main = host.Services.GetRequiredService<ILoomReplica>();
+            ILoomReplica sessions = host.Services.GetRequiredKeyedService<ILoomReplica>("sessions");
 
             Assert.That(() => builder.Configuration["rate"], Is.EqualTo("7").After(60_000, 10));
             Assert.That(sessions.Get(Key), Is.Not.Null);
@@ -82,7 +82,7 @@ internal sealed class KeyedStoresTests
                 .And.Message.Contains("Bad:Nmae")
         );
         Assert.That(options.Get("good").DataDirectory, Does.EndWith("loom-data-good"));
-        Assert.That(provider.GetService<ILoomStore>(), Is.Null, "no store without a name was added");
+        Assert.That(provider.GetService<ILoomReplica>(), Is.Null, "no store without a name was added");
     }
 
     private sealed class Writer : ILeaderService

@@ -65,7 +65,7 @@ internal sealed class StoreConfigurationTests
         node.Fault = null;
         for (int i = 2; i < 50; i++)
         {
-            await store.CompactAsync(at = await PutAsync(store, "config/a", $"{i}"));
+            await store.Maintenance.CompactAsync(at = await PutAsync(store, "config/a", $"{i}"));
         }
 
         await UntilAsync(() => configuration["a"] == "49");

@@ -90,7 +90,7 @@ internal sealed class JobAnswerTests
         string second = (await jobs.EnqueueAsync(default)).Id;
         JobClaim given = await worker.NextAsync();
         await using JobClaim kept = await worker.NextAsync();
-        await store.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId);
+        await store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, store.Status.Raft.MemberId);
         await given.DisposeAsync();
         Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])[first]));
         Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])[second]));

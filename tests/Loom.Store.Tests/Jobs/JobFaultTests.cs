@@ -27,7 +27,7 @@ internal sealed class JobFaultTests
             await storm.StepAsync();
         }
 
-        ILoomStore store = await storm.CalmAsync();
+        ILoomReplica store = await storm.CalmAsync();
         LoomJobs jobs = new(store, "q");
         string[] done = await jobs.IdsAsync(JobState.Done);
         string[] cancelled = await jobs.IdsAsync(JobState.Cancelled);
@@ -98,7 +98,7 @@ internal sealed class JobFaultTests
         }
 
         /// <summary>Ends all faults, lets all jobs end, and stops the workers. Returns a store to look at.</summary>
-        public async Task<ILoomStore> CalmAsync()
+        public async Task<ILoomReplica> CalmAsync()
         {
             cluster.Heal();
             foreach (string name in cluster.Datacenters.Except(workers.Keys).ToList())
@@ -159,7 +159,7 @@ internal sealed class JobFaultTests
             catch (Exception fault) when (worker.IsKilled && fault is LoomException or ObjectDisposedException) { }
         }
 
-        private static Task<EnqueueResult> EnqueueAsync(ILoomStore store, string id) =>
+        private static Task<EnqueueResult> EnqueueAsync(ILoomReplica store, string id) =>
             new LoomJobs(store, "q").EnqueueAsync(default, new() { Key = id, MaxAttempts = int.MaxValue }).AsTask();
 
         private async Task ActAsync(string name, Worker worker)

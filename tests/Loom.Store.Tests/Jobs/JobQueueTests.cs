@@ -180,10 +180,7 @@ internal sealed class JobQueueTests
         Assert.That(await jobs.IdsAsync(JobState.Running), Is.EqualTo((string[])["0700"]));
         Assert.That(await jobs.IdsAsync(JobState.Done), Is.EqualTo((string[])["0000"]));
         Assert.That(await jobs.IdsAsync(JobState.Waiting), Has.Length.EqualTo(1_098));
-        Assert.That(
-            await JobQueue.NamesAsync((t, token) => test.Store.TransactAsync(t, null, token)),
-            Is.EquivalentTo((string[])["q", "q-2"])
-        );
+        Assert.That(await LoomJobs.NamesAsync(test.Store), Is.EquivalentTo((string[])["q", "q-2"]));
     }
 
     [Test]

@@ -39,7 +39,7 @@ internal sealed class JobQuotaTests
         await using LoomTestStore test = new();
         LoomJobs jobs = new(test.Store, "q");
         await jobs.EnqueueAsync(B("payload"), new() { Key = "k" });
-        await test.Store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+        await test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
 
         Assert.That(await jobs.CancelAsync("k"));
         Assert.That(Keys(test.Store), Is.Empty);

@@ -14,12 +14,12 @@ internal static class JobTesting
 
     public static Task<JobClaim> NextAsync(this JobWorker worker) => worker.ClaimAsync().AsTask().WaitAsync(Limit);
 
-    public static async Task<JobInfo> InfoAsync(this JobQueue jobs, string id) => (await jobs.GetAsync(id))!.Info;
+    public static async Task<JobInfo> InfoAsync(this LoomJobs jobs, string id) => (await jobs.GetAsync(id))!.Info;
 
-    public static async Task<string[]> IdsAsync(this JobQueue jobs, JobState? state = null) =>
+    public static async Task<string[]> IdsAsync(this LoomJobs jobs, JobState? state = null) =>
         [.. (await jobs.AllAsync(state)).Select(job => job.Id)];
 
-    public static async Task<List<JobInfo>> AllAsync(this JobQueue jobs, JobState? state = null)
+    public static async Task<List<JobInfo>> AllAsync(this LoomJobs jobs, JobState? state = null)
     {
         List<JobInfo> all = [];
         await foreach (JobInfo job in jobs.ListAsync(state))
@@ -30,7 +30,7 @@ internal static class JobTesting
         return all;
     }
 
-    public static Task UntilAsync(this JobQueue jobs, string id, JobState state) =>
+    public static Task UntilAsync(this LoomJobs jobs, string id, JobState state) =>
         UntilAsync(async () => (await jobs.GetAsync(id))?.Info.State == state, $"{id} is {state}");
 
     public static async Task UntilAsync(Func<Task<bool>> holds, string what)
@@ -52,7 +52,7 @@ internal static class JobTesting
     /// <summary>
     /// Shows that no job is due, without waiting: a job of the lowest priority is enqueued, and must be the next one.
     /// </summary>
-    public static async Task NothingIsDueAsync(this JobWorker worker, JobQueue jobs)
+    public static async Task NothingIsDueAsync(this JobWorker worker, LoomJobs jobs)
     {
         string last = (await jobs.EnqueueAsync(default, new JobOptions { Priority = int.MinValue })).Id;
         await using JobClaim next = await worker.NextAsync();
@@ -61,6 +61,6 @@ internal static class JobTesting
         await jobs.RemoveAsync(last);
     }
 
-    public static string[] Keys(ILoomStore store) =>
+    public static string[] Keys(ILoomReplica store) =>
         [.. store.Range(new RangeQuery(KeyRange.All)).Pairs.Select(pair => S(pair.Key))];
 }

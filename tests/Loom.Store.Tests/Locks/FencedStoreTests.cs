@@ -233,12 +233,10 @@ internal sealed class FencedStoreTests
         {
             TransactionResult result =>
                 $"[{result.Revision} {result.Succeeded} {result.Deduplicated}: {string.Join(", ", result.Results.Select(Text))}]",
-            NestedResult nested => Text(nested.Result),
             PutResult put => $"put {put.Revision} {Text(put.Previous)}",
             DeleteResult delete =>
                 $"del {delete.Revision} {delete.Deleted} {string.Join(' ', delete.Previous.Select(Text))}",
-            RangeOperationResult range =>
-                $"range {range.Result.Revision} {range.Result.Count} {string.Join(' ', range.Result.Pairs.Select(Text))}",
+            RangeResult range => $"range {range.Revision} {range.Count} {string.Join(' ', range.Pairs.Select(Text))}",
             KeyValue pair =>
                 $"{Convert.ToHexString(pair.Key.Span)}={Convert.ToHexString(pair.Value.Span)}@{pair.CreateRevision}.{pair.ModRevision}.{pair.Version}",
             null => "-",

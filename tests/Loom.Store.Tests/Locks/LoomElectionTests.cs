@@ -52,7 +52,7 @@ internal sealed class LoomElectionTests
         await using LockHandle east = await election.CampaignAsync("0"u8.ToArray());
         for (int i = 1; i <= 100; i++)
         {
-            await store.CompactAsync(await east.ProclaimAsync(Encoding.ASCII.GetBytes($"{i}")));
+            await store.Maintenance.CompactAsync(await east.ProclaimAsync(Encoding.ASCII.GetBytes($"{i}")));
         }
 
         await UntilAsync(() => seen.Count > 0 && seen[^1] == "100");

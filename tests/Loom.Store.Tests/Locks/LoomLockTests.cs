@@ -363,7 +363,7 @@ internal sealed class LoomLockTests
         await UntilAsync(() => Claims(store) == 2);
         for (int i = 0; i < 50; i++)
         {
-            await store.CompactAsync(await store.PutAsync(Key, Key));
+            await store.Maintenance.CompactAsync(await store.PutAsync(Key, Key));
         }
 
         Assert.That(first.IsHeld);
@@ -494,7 +494,7 @@ internal sealed class LoomLockTests
                             await store.DeleteAsync(KeyRange.Single(claims[random.Next(claims.Count)].Key));
                             break;
                         case 2:
-                            await store.CompactAsync(store.Status.Revision);
+                            await store.Maintenance.CompactAsync(store.Status.Revision);
                             break;
                     }
                 }

@@ -49,7 +49,7 @@ internal sealed class ListedMembersTests
             await alone.PutAsync("k"u8.ToArray(), "v"u8.ToArray());
             if (name == "n1")
             {
-                await using LoomBackupStream stream = await alone.OpenBackupAsync();
+                await using Stream stream = await alone.Maintenance.OpenBackupAsync();
                 await LoomBackup.SaveAsync(stream, backup);
             }
         }

@@ -56,7 +56,7 @@ internal sealed class QuotaTests
             Is.EqualTo(LoomErrorCode.NoSpace),
             "history is still there"
         );
-        await store.CompactAsync(deleted.Revision);
+        await store.Maintenance.CompactAsync(deleted.Revision);
         await OpenAgainAsync(store);
         Assert.That(store.Status.Alarms, Is.Empty);
         Assert.That(await FillAsync(store), Is.InRange(90, 97), "and the same fits again");
@@ -89,11 +89,11 @@ internal sealed class QuotaTests
     public async Task An_operator_s_alarm_stays()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _);
-        await store.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
+        await store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
         await Task.Delay(700);
         Assert.That(store.Status.Alarms, Has.Count.EqualTo(1));
         await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]));
-        await store.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
+        await store.Maintenance.DisarmAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
     }
 
@@ -115,7 +115,7 @@ internal sealed class QuotaTests
         )!;
         Assert.That(refused.Message, Does.Contain("default is short of disk").And.Contains("not applied"));
         await store.DeleteAsync(KeyRange.Single("a"u8.ToArray()));
-        await store.CompactAsync(store.Status.Revision);
+        await store.Maintenance.CompactAsync(store.Status.Revision);
         Volatile.Write(ref free, 1L << 30);
         await UntilAsync(() => store.Status.Alarms.Count == 0);
         await store.PutAsync("a"u8.ToArray(), new byte[1]);

@@ -24,10 +24,10 @@ internal sealed class HashQueueTests
         await using LoomStore store = await OpenAsync(records);
         using CancellationTokenSource cancelFirst = new();
         using CancellationTokenSource cancelSecond = new();
-        Task<HashResult> first = store.HashAsync(cancellationToken: cancelFirst.Token).AsTask();
+        Task<HashResult> first = store.Maintenance.HashAsync(cancellationToken: cancelFirst.Token).AsTask();
         await records.Entered.WaitAsync(Patience);
-        Task<HashResult> second = store.HashAsync(cancellationToken: cancelSecond.Token).AsTask();
-        Task<HashResult> third = store.HashAsync().AsTask();
+        Task<HashResult> second = store.Maintenance.HashAsync(cancellationToken: cancelSecond.Token).AsTask();
+        Task<HashResult> third = store.Maintenance.HashAsync().AsTask();
 
         await cancelSecond.CancelAsync();
         Assert.That(
@@ -44,7 +44,7 @@ internal sealed class HashQueueTests
             Throws.InstanceOf<OperationCanceledException>(),
             "in the middle of the records"
         );
-        Assert.That((await third.WaitAsync(Patience)).Hash, Is.EqualTo((await store.HashAsync()).Hash));
+        Assert.That((await third.WaitAsync(Patience)).Hash, Is.EqualTo((await store.Maintenance.HashAsync()).Hash));
     }
 
     [Test]
@@ -52,7 +52,7 @@ internal sealed class HashQueueTests
     {
         using StoppingRecords records = new();
         LoomStore store = await OpenAsync(records);
-        Task<HashResult> hash = store.HashAsync().AsTask();
+        Task<HashResult> hash = store.Maintenance.HashAsync().AsTask();
         await records.Entered.WaitAsync(Patience);
         long began = Stopwatch.GetTimestamp();
         Task closing = store.DisposeAsync().AsTask();
@@ -78,16 +78,16 @@ internal sealed class HashQueueTests
         await using LoomStore store = await OpenAsync(records);
         Task<HashResult>[] all =
         [
-            .. Enumerable.Range(0, HashQueue.MaxWaiting + 1).Select(_ => store.HashAsync().AsTask()),
+            .. Enumerable.Range(0, HashQueue.MaxWaiting + 1).Select(_ => store.Maintenance.HashAsync().AsTask()),
         ];
         Assert.That(
-            async () => await store.HashAsync(),
+            async () => await store.Maintenance.HashAsync(),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Overloaded)
         );
         records.LetGo();
         HashResult[] results = await Task.WhenAll(all).WaitAsync(Patience);
         Assert.That(results.Select(r => r.Hash).Distinct().Count(), Is.EqualTo(1));
-        Assert.That((await store.HashAsync()).Hash, Is.EqualTo(results[0].Hash));
+        Assert.That((await store.Maintenance.HashAsync()).Hash, Is.EqualTo(results[0].Hash));
     }
 
     private static async Task<LoomStore> OpenAsync(StoppingRecords records)

@@ -95,8 +95,8 @@ internal sealed class RangeRuleTests
                     {
                         reads.Range(now[i], out RangeResult? after);
                         RangeResult inside = (
-                            (RangeOperationResult)((TransactionResult)applied.Result!).Results[puts.Length + i]
-                        ).Result;
+                            (RangeResult)((TransactionResult)applied.Result!).Results[puts.Length + i]
+                        );
                         Same(now[i], inside, ([.. after!.Pairs], after.More, after.Count));
                     }
                 },

@@ -136,7 +136,7 @@ internal sealed class BackupArchiveTests
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
         await store.PutAsync("a"u8.ToArray(), "2"u8.ToArray());
-        await store.CompactAsync(new Revision(3));
+        await store.Maintenance.CompactAsync(new Revision(3));
         await store.PutAsync("b"u8.ToArray(), "3"u8.ToArray());
         await store.DeleteAsync(KeyRange.Single("b"u8.ToArray()));
         await store.PutAsync("c"u8.ToArray(), "4"u8.ToArray());
@@ -158,7 +158,7 @@ internal sealed class BackupArchiveTests
 
     internal static async Task<byte[]> BackupOfAsync(ILoomStore store)
     {
-        await using LoomBackupStream backup = await store.OpenBackupAsync();
+        await using Stream backup = await store.Maintenance.OpenBackupAsync();
         using MemoryStream archive = new();
         await backup.CopyToAsync(archive);
         return archive.ToArray();

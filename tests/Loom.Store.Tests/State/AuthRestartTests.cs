@@ -71,7 +71,7 @@ internal sealed class AuthRestartTests
             await FillAsync(first);
             token = (await first.Auth.AuthenticateAsync("ann", Password)).Text;
             await using FileStream file = File.Create(backup);
-            await using LoomBackupStream stream = await first.OpenBackupAsync();
+            await using Stream stream = await first.Maintenance.OpenBackupAsync();
             await stream.CopyToAsync(file);
         }
 

@@ -56,7 +56,7 @@ internal sealed class LeaseRestartTests
         {
             await FillAsync(first);
             await using FileStream file = File.Create(backup);
-            await using LoomBackupStream stream = await first.OpenBackupAsync();
+            await using Stream stream = await first.Maintenance.OpenBackupAsync();
             await stream.CopyToAsync(file);
         }
 

@@ -147,7 +147,7 @@ internal sealed class LoomTestClusterTests
     {
         await using LoomTestCluster cluster = new();
         string next = Other(cluster.Leader!);
-        await cluster[cluster.Leader!].TransferLeadershipAsync(cluster[next].Status.Raft.MemberId);
+        await cluster[cluster.Leader!].Cluster.TransferLeadershipAsync(cluster[next].Status.Raft.MemberId);
         Assert.That(cluster.Leader, Is.EqualTo(next));
         Assert.That(
             async () => await cluster[next].Cluster.RemoveAsync(new MemberId(1)),

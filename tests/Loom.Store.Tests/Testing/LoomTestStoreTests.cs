@@ -225,7 +225,7 @@ internal sealed class LoomTestStoreTests
         DirectoryInfo directory = Directory.CreateTempSubdirectory("loom-testing-");
         try
         {
-            await using LoomBackupStream backup = await test.Store.OpenBackupAsync();
+            await using Stream backup = await test.Store.Maintenance.OpenBackupAsync();
             LoomBackupReport report = await LoomBackup.SaveAsync(backup, Path.Combine(directory.FullName, "backup"));
             Assert.That(report.Revision, Is.EqualTo(at));
         }

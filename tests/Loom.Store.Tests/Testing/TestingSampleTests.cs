@@ -97,7 +97,7 @@ internal sealed class TestingSampleTests
         await host.StartAsync();
         // end
 
-        await host.Services.GetRequiredService<ILoomStore>().WriteAsync("a", "1");
+        await host.Services.GetRequiredService<ILoomReplica>().WriteAsync("a", "1");
         await host.StopAsync();
         Assert.That(test.Store.Read("a"), Is.EqualTo("1"));
         RequireOnPage("host");

@@ -7,17 +7,17 @@ internal static class Texts
 {
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
 
-    public static Task<Revision> WriteAsync(this ILoomStore store, string key, string value, long lease = 0) =>
+    public static Task<Revision> WriteAsync(this ILoomReplica store, string key, string value, long lease = 0) =>
         store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), lease).AsTask();
 
     public static Task<Revision> WriteAsync(this FencedStore store, string key, string value) =>
         store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value)).AsTask();
 
-    public static string? Read(this ILoomStore store, string key) =>
+    public static string? Read(this ILoomReplica store, string key) =>
         store.Get(Encoding.UTF8.GetBytes(key)) is { } pair ? Encoding.UTF8.GetString(pair.Value.Span) : null;
 
     /// <summary>Writes a key under a new lease that no holder renews, and returns the lease.</summary>
-    public static async Task<long> LeaseAsync(this ILoomStore store, string key, TimeSpan timeToLive)
+    public static async Task<long> LeaseAsync(this ILoomReplica store, string key, TimeSpan timeToLive)
     {
         LeaseGrant lease = await store.Leases.GrantAsync(timeToLive);
         await store.WriteAsync(key, "here", lease.Id);
@@ -25,6 +25,6 @@ internal static class Texts
     }
 
     /// <summary>How many hold the lock of a name, or wait for it.</summary>
-    public static long Claims(this ILoomStore store, string name) =>
+    public static long Claims(this ILoomReplica store, string name) =>
         store.Range(new RangeQuery(KeyRange.Prefix(name + "/"))).Count;
 }

@@ -16,7 +16,7 @@ internal sealed class UseLoomTestStoreTests
     {
         await using LoomTestStore test = new();
         using IHost host = Application(services => services.UseLoomTestStore(test));
-        ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+        ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
         TimeProvider early = store.Time;
 
         await host.StartAsync();
@@ -60,7 +60,7 @@ internal sealed class UseLoomTestStoreTests
             services.AddKeyedLoom("orders", options => options.DataDirectory = Unused);
             services.UseLoomTestStore(plain).UseLoomTestStore(orders, "orders");
         });
-        ILoomStore keyed = host.Services.GetRequiredKeyedService<ILoomStore>("orders");
+        ILoomReplica keyed = host.Services.GetRequiredKeyedService<ILoomReplica>("orders");
         Assert.That(keyed.Time.GetUtcNow(), Is.EqualTo(DateTimeOffset.UnixEpoch));
 
         await host.StartAsync();

@@ -78,7 +78,7 @@ internal sealed class ObservedCluster : IAsyncDisposable
 
     public async Task<WriteReport> WriteAsync(string name)
     {
-        using WriteRecorder recorder = this[name].Cluster.RecordWrites();
+        using WriteRecorder recorder = this[name].Diagnostics.RecordWrites();
         try
         {
             await this[name].PutAsync("key"u8.ToArray(), "value"u8.ToArray());

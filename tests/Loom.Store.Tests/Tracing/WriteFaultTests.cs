@@ -84,7 +84,7 @@ internal sealed class WriteFaultTests
 
         // A member that made none of these writes finds them.
         SlowWrites slow = await UntilAsync(
-            () => cluster[needed].Cluster.SlowestWritesAsync(SlowWrites.MaxCount),
+            () => cluster[needed].Diagnostics.SlowestWritesAsync(SlowWrites.MaxCount),
             slow => slow.Problems.Count == 0
         );
         Assert.That(slow.Writes.Select(write => write.Member), Is.SupersetOf((string[])[Standby, slower]));
@@ -132,7 +132,7 @@ internal sealed class WriteFaultTests
         Assert.That(report.Members[^1].Problem, Does.Contain(down));
 
         await cluster.StopAsync([.. Voters.Except([down])]);
-        using WriteRecorder recorder = cluster[Standby].Cluster.RecordWrites();
+        using WriteRecorder recorder = cluster[Standby].Diagnostics.RecordWrites();
         await UntilAsync(
             async () =>
             {
@@ -150,7 +150,7 @@ internal sealed class WriteFaultTests
         Assert.That((failed.Index, failed.Stages), Is.EqualTo((0L, (WriteStages?)null)));
         Assert.That(failed.Failure, Is.Not.Null);
         await UntilAsync(
-            () => cluster[Standby].Cluster.SlowestWritesAsync(),
+            () => cluster[Standby].Diagnostics.SlowestWritesAsync(),
             slow => slow.Problems.Count == 3 && slow.Writes.Count > 0
         );
     }

@@ -40,11 +40,11 @@ internal sealed class WriteReportTests
             await recording.Task;
             await store.PutAsync(Bytes("other"), default);
         });
-        WriteRecorder recorder = store.Cluster.RecordWrites();
+        WriteRecorder recorder = store.Diagnostics.RecordWrites();
         recording.SetResult();
         await store.PutAsync(Bytes("a"), Bytes("1"));
         await other;
-        using (store.Cluster.RecordWrites())
+        using (store.Diagnostics.RecordWrites())
         {
             await store.PutAsync(Bytes("inner"), default);
         }
@@ -80,7 +80,7 @@ internal sealed class WriteReportTests
             ActivityStopped = ended.Enqueue,
         };
         ActivitySource.AddActivityListener(listener);
-        using WriteRecorder recorder = store.Cluster.RecordWrites();
+        using WriteRecorder recorder = store.Diagnostics.RecordWrites();
 
         await store.PutAsync(Bytes("secret"), Bytes("secret"));
 
@@ -102,7 +102,8 @@ internal sealed class WriteReportTests
         await guarded.Auth.GrantRoleAsync("root", "root");
         await guarded.Auth.AddUserAsync("ann", null);
         await guarded.Auth.EnableAsync();
-        Task<SlowWrites> AskAsync(LoomIdentity who) => guarded.As(who).Cluster.SlowestWritesAsync(SlowWrites.MaxCount);
+        Task<SlowWrites> AskAsync(LoomIdentity who) =>
+            guarded.As(who).Diagnostics.SlowestWritesAsync(SlowWrites.MaxCount);
 
         // Until one of the puts is among the slowest, and this member has answered in time.
         await ObservedCluster.UntilAsync(

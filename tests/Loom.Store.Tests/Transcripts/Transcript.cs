@@ -319,11 +319,6 @@ internal sealed class Transcript : IDisposable
                         CultureInfo.InvariantCulture,
                         $"{indent}revision {delete.Revision} deleted {delete.Deleted}"
                     ) + Previous(delete.Previous, indent);
-            case RangeOperationResult range:
-                return Show(range.Result, indent);
-            case NestedResult nested:
-                return indent
-                    + Show(nested.Result, indent)[(indent.Length + $"revision {nested.Result.Revision} ".Length)..];
             case RangeResult range:
                 string pairs = string.Concat(range.Pairs.Select(pair => $"\n{indent}  {Show(pair)}"));
                 return string.Create(
@@ -331,7 +326,8 @@ internal sealed class Transcript : IDisposable
                         $"{indent}revision {range.Revision} count {range.Count}{(range.More ? " more" : "")}"
                     ) + pairs;
             case TransactionResult transaction:
-                return $"{indent}revision {transaction.Revision} {(transaction.Succeeded ? "then" : "else")}"
+                return (indent.Length > 0 ? indent : $"revision {transaction.Revision} ")
+                    + (transaction.Succeeded ? "then" : "else")
                     + (
                         transaction.Results.Count > 100
                             ? string.Create(CultureInfo.InvariantCulture, $" {transaction.Results.Count} results")

@@ -128,7 +128,7 @@ internal sealed class ChunkTests
     public async Task A_writer_whose_chunks_are_deleted_before_its_head_writes_them_again()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        ILoomStore paused = BeforeFirstTransaction(store, () => store.PassAsync(node, TimeSpan.FromSeconds(61)));
+        ILoomReplica paused = BeforeFirstTransaction(store, () => store.PassAsync(node, TimeSpan.FromSeconds(61)));
         LoomMap<int, byte[]> map = new(paused, "m", SmallChunks);
         await map.PutAsync(1, New);
         Assert.That(map.Get(1), Is.EqualTo(New));
@@ -141,9 +141,9 @@ internal sealed class ChunkTests
         LoomMap<int, byte[]> map = new(store, "m", SmallChunks);
         await map.PutAsync(1, Old);
         Revision? replaced = null;
-        ILoomStore reader = OtherProcess.Of(store, call =>
+        ILoomReplica reader = OtherProcess.Of(store, call =>
         {
-            if (call == nameof(ILoomStore.Range))
+            if (call == nameof(ILoomReplica.Range))
             {
                 replaced ??= map.PutAsync(1, New).AsTask().GetAwaiter().GetResult();
             }

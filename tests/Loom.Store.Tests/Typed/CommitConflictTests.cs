@@ -177,7 +177,7 @@ internal sealed class CommitConflictTests
             _ = store.Get<int>("a");
             if (++runs == 1)
             {
-                Outside(async () => await store.CompactAsync(await store.PutAsync("c", 1)));
+                Outside(async () => await store.Maintenance.CompactAsync(await store.PutAsync("c", 1)));
             }
 
             try

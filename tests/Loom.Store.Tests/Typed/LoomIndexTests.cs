@@ -44,7 +44,7 @@ internal sealed class LoomIndexTests
     public async Task A_unique_value_that_is_taken_during_the_write_is_not_taken_twice([Values] bool commits)
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        ILoomStore slow = BeforeFirstTransaction(store, async () =>
+        ILoomReplica slow = BeforeFirstTransaction(store, async () =>
             await new Users(store).Map.PutAsync(1, new User("a", 1))
         );
         LoomMap<int, User> map = new Users(slow).Map;
@@ -70,7 +70,7 @@ internal sealed class LoomIndexTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = deduplicates;
-        ILoomStore slow = BeforeFirstTransaction(store, async () =>
+        ILoomReplica slow = BeforeFirstTransaction(store, async () =>
             await new Users(store).Map.PutAsync(9, new User("old", 1))
         );
         Users users = new(slow);
@@ -183,10 +183,10 @@ internal sealed class LoomIndexTests
         Assert.That(await users.ByAge.EqualTo(1).KeysAsync(), Is.EqualTo(new[] { 1 }));
     }
 
-    private static async Task WriteAtRandomAsync(ILoomStore store, int seed)
+    private static async Task WriteAtRandomAsync(ILoomReplica store, int seed)
     {
         Random random = new(seed);
-        ILoomStore process = OtherProcess.Of(store, _ => Thread.Yield());
+        ILoomReplica process = OtherProcess.Of(store, _ => Thread.Yield());
         LoomMap<int, User> map = new Users(process).Map;
         for (int i = 0; i < 50; i++)
         {
@@ -219,7 +219,7 @@ internal sealed class LoomIndexTests
 
     private sealed class Users
     {
-        public Users(ILoomStore store)
+        public Users(ILoomReplica store)
         {
             Map = new LoomMap<int, User>(store, "users", SmallChunks);
             ByEmail = Map.AddIndex("email", user => user.Email, unique: true);

@@ -138,7 +138,7 @@ internal sealed class LoomMapTests
 
         Assert.That(async () => await map.Between(120, 130).PageAsync(1, first.Next), Throws.ArgumentException);
         Assert.That(async () => await query.PageAsync(1, "no cursor!"), Throws.ArgumentException);
-        await store.CompactAsync(store.Status.Revision);
+        await store.Maintenance.CompactAsync(store.Status.Revision);
         Assert.That(async () => await query.PageAsync(1, first.Next), Refused(LoomErrorCode.Compacted));
     }
 
@@ -211,7 +211,7 @@ internal sealed class LoomMapTests
         await store.Auth.GrantRoleAsync("ann", "team");
         await store.Auth.EnableAsync();
         await store.PutAsync("secret", 1, TimeSpan.FromDays(1));
-        ILoomStore ann = store.As(LoomIdentity.OfUser("ann"));
+        ILoomReplica ann = store.As(LoomIdentity.OfUser("ann"));
         LoomMap<int, string> map = new(ann, "m", SmallChunks);
         LoomIndex<int, int, string> byLength = map.AddIndex("length", text => text.Length, unique: true);
 

@@ -42,7 +42,7 @@ internal static class Shop
         return keys;
     }
 
-    public static string[] RawKeys(this ILoomStore store, string prefix = "") =>
+    public static string[] RawKeys(this ILoomReplica store, string prefix = "") =>
         [
             .. store
                 .Range(new RangeQuery(KeyRange.Prefix(prefix)))
@@ -70,12 +70,12 @@ internal static class Shop
     }
 
     /// <summary>Runs an action once, right before the next transaction of a process.</summary>
-    public static ILoomStore BeforeFirstTransaction(ILoomStore store, Func<Task> action)
+    public static ILoomReplica BeforeFirstTransaction(ILoomReplica store, Func<Task> action)
     {
         int calls = 0;
         return OtherProcess.Of(store, call =>
         {
-            if (call == nameof(ILoomStore.TransactAsync) && calls++ == 0)
+            if (call == nameof(ILoomReplica.TransactAsync) && calls++ == 0)
             {
                 action().GetAwaiter().GetResult();
             }
@@ -86,7 +86,7 @@ internal static class Shop
 /// <summary>A map with two indexes, as one process has it.</summary>
 internal sealed class People
 {
-    public People(ILoomStore store)
+    public People(ILoomReplica store)
     {
         Store = store;
         Map = new LoomMap<int, User>(store, "people", Shop.SmallChunks);
@@ -94,7 +94,7 @@ internal sealed class People
         ByAge = Map.AddIndex("age", user => user.Age);
     }
 
-    public ILoomStore Store { get; }
+    public ILoomReplica Store { get; }
 
     public LoomMap<int, User> Map { get; }
 
@@ -103,7 +103,7 @@ internal sealed class People
     public LoomIndex<int, int, User> ByAge { get; }
 
     /// <summary>The key "n" is 1. The records 10 to 50 have the age 1, and 30 is in chunks.</summary>
-    public static async Task<People> FillAsync(ILoomStore store)
+    public static async Task<People> FillAsync(ILoomReplica store)
     {
         People people = new(store);
         await store.PutAsync("n", 1);
@@ -119,15 +119,15 @@ internal sealed class People
 /// <summary>The same store as another process has it: with its own queues, leases and blocks of ids.</summary>
 internal class OtherProcess : DispatchProxy
 {
-    private ILoomStore store = null!;
+    private ILoomReplica store = null!;
     private Action<string>? before;
 
     /// <summary>If not 0, <c>Get</c> answers as of this revision, until the next barrier or transaction.</summary>
     public long BehindAt { get; set; }
 
-    public static ILoomStore Of(ILoomStore store, Action<string>? before = null)
+    public static ILoomReplica Of(ILoomReplica store, Action<string>? before = null)
     {
-        ILoomStore proxy = Create<ILoomStore, OtherProcess>();
+        ILoomReplica proxy = Create<ILoomReplica, OtherProcess>();
         (((OtherProcess)proxy).store, ((OtherProcess)proxy).before) = (store, before);
         return proxy;
     }
@@ -135,12 +135,12 @@ internal class OtherProcess : DispatchProxy
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
     {
         before?.Invoke(targetMethod!.Name);
-        if (targetMethod!.Name is nameof(ILoomStore.ReadBarrierAsync) or nameof(ILoomStore.TransactAsync))
+        if (targetMethod!.Name is nameof(ILoomReplica.ReadBarrierAsync) or nameof(ILoomReplica.TransactAsync))
         {
             BehindAt = 0;
         }
 
-        return targetMethod.Name == nameof(ILoomStore.Get) && BehindAt != 0
+        return targetMethod.Name == nameof(ILoomReplica.Get) && BehindAt != 0
             ? store
                 .Range(
                     new RangeQuery(KeyRange.Single((ReadOnlyMemory<byte>)args![0]!))

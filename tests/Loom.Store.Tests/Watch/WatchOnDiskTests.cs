@@ -57,7 +57,7 @@ internal sealed class WatchOnDiskTests
         ];
         for (long revision = 40; revision <= 600; revision += 40)
         {
-            await store.CompactAsync(new Revision(revision), physical: true);
+            await store.Maintenance.CompactAsync(new Revision(revision), physical: true);
         }
 
         await Task.WhenAll(readers);

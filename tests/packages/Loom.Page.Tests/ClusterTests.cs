@@ -73,7 +73,7 @@ internal sealed class ClusterTests : BrowserTest
     public async Task Each_change_of_the_members_shows_its_dry_run_first()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1", "west1", "south1", "east2");
-        ILoomStore store = fleet["east2"];
+        ILoomReplica store = fleet["east2"];
         Member? Find(string name) => store.Cluster.Members.FirstOrDefault(member => member.Name == name);
 
         // The page is that of a standby, which never leads: it must ask the leader to hand over.
@@ -133,7 +133,7 @@ internal sealed class ClusterTests : BrowserTest
         Assert.That((Find("east1"), Find("east2")!.Role), Is.EqualTo(((Member?)null, MemberRole.Voter)));
     }
 
-    private static async Task WriteAsync(ILoomStore store, CancellationToken enough)
+    private static async Task WriteAsync(ILoomReplica store, CancellationToken enough)
     {
         while (!enough.IsCancellationRequested)
         {

@@ -35,7 +35,7 @@ internal sealed class KeyTests : BrowserTest
     public async Task The_history_goes_through_deletions_and_ends_at_the_compaction()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        ILoomStore store = fleet["east1"];
+        ILoomReplica store = fleet["east1"];
         byte[] key = Bytes("config");
         Revision first = await store.PutAsync(key, Bytes("""{"id":9007199254740993,"rate":1}"""));
         await store.PutAsync(Bytes("other"), default);
@@ -58,7 +58,7 @@ internal sealed class KeyTests : BrowserTest
         await Expect(Group("Value")).ToContainTextAsync("\"rate\": 1\n");
 
         Revision last = (await store.DeleteAsync(KeyRange.Single(key))).Revision;
-        await store.CompactAsync(new Revision(last.Number - 2));
+        await store.Maintenance.CompactAsync(new Revision(last.Number - 2));
         await Link("Newest versions").ClickAsync();
         await Expect(Rows("Versions")).ToHaveCountAsync(3);
         await Expect(Rows("Versions")).ToContainTextAsync(["deleted", "\"rate\":21}", "\"rate\":20}"]);
@@ -69,7 +69,7 @@ internal sealed class KeyTests : BrowserTest
     public async Task Markup_and_bytes_that_are_no_text_are_shown_as_they_are()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");
-        ILoomStore store = fleet["east1"];
+        ILoomReplica store = fleet["east1"];
         const string Markup = "<i id=\"planted\">&amp;";
         await store.PutAsync(Bytes(Markup), Bytes("old"));
         await store.PutAsync(Bytes(Markup), Bytes(Markup));

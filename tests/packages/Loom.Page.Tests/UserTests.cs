@@ -50,7 +50,7 @@ internal sealed class UserTests : BrowserTest
         await using Fleet fleet = await new Fleet().StartAsync("east1");
         await using Sample sample = await Sample.AddAsync(fleet["east1"]);
         await fleet.AddUsersAsync("east1");
-        LoomAuth auth = fleet["east1"].Auth;
+        ILoomAuth auth = fleet["east1"].Auth;
         await auth.GrantRoleAsync("ann", "root");
         using Calls calls = new(fleet.Url("east1"));
         await calls.LogInAsync("ann");

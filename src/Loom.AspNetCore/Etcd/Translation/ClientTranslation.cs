@@ -6,7 +6,7 @@ namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// The client's direction: the library's transaction into etcd's request, and etcd's response back. With it the command
-/// line and the demo use the library's <see cref="JobQueue"/> through a node.
+/// line and the demo use the library's <see cref="LoomJobs"/> through a node.
 /// </summary>
 internal static class ClientTranslation
 {
@@ -109,15 +109,13 @@ internal static class ClientTranslation
     private static OperationResult Result(Wire.ResponseOp answer, Revision revision) =>
         answer switch
         {
-            { ResponseRange: { } range } => new RangeOperationResult(
-                new RangeResult
-                {
-                    Revision = revision,
-                    Pairs = [.. range.Kvs.Select(Pair)],
-                    More = range.More,
-                    Count = range.Count,
-                }
-            ),
+            { ResponseRange: { } range } => new RangeResult
+            {
+                Revision = revision,
+                Pairs = [.. range.Kvs.Select(Pair)],
+                More = range.More,
+                Count = range.Count,
+            },
             { ResponsePut: { } put } => new PutResult
             {
                 Revision = revision,
@@ -129,7 +127,7 @@ internal static class ClientTranslation
                 Deleted = delete.Deleted,
                 Previous = [.. delete.PrevKvs.Select(Pair)],
             },
-            _ => new NestedResult(Result(answer.ResponseTxn, revision)),
+            _ => Result(answer.ResponseTxn, revision),
         };
 
     private static KeyValue Pair(Wire.KeyValue pair) =>

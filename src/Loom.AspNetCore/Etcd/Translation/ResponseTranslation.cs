@@ -77,9 +77,9 @@ internal static class ResponseTranslation
     {
         switch (result)
         {
-            case RangeOperationResult range:
-                Wire.RangeResponse response = new() { Header = RevisionOnly(range.Result.Revision) };
-                Fill(response, range.Result);
+            case RangeResult range:
+                Wire.RangeResponse response = new() { Header = RevisionOnly(range.Revision) };
+                Fill(response, range);
                 return new Wire.ResponseOp { ResponseRange = response };
             case PutResult put:
                 return new Wire.ResponseOp { ResponsePut = Put(request.RequestPut, put, RevisionOnly(put.Revision)) };
@@ -88,11 +88,8 @@ internal static class ResponseTranslation
                 {
                     ResponseDeleteRange = Delete(request.RequestDeleteRange, delete, RevisionOnly(delete.Revision)),
                 };
-            case NestedResult nested:
-                return new Wire.ResponseOp
-                {
-                    ResponseTxn = Txn(request.RequestTxn, nested.Result, new Wire.ResponseHeader()),
-                };
+            case TransactionResult nested:
+                return new Wire.ResponseOp { ResponseTxn = Txn(request.RequestTxn, nested, new Wire.ResponseHeader()) };
             default:
                 throw new InvalidOperationException(
                     $"an operation answered with {result.GetType().Name}, which etcd's API cannot say"

@@ -6,7 +6,7 @@ using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Cli.Jobs;
 
-/// <summary><c>loom jobs</c>: the library's <see cref="JobQueue"/>, through a node.</summary>
+/// <summary><c>loom jobs</c>: the library's <see cref="LoomJobs"/>, through a node.</summary>
 internal static class JobCommands
 {
     private const int DefaultLimit = 1_000;
@@ -51,7 +51,7 @@ internal static class JobCommands
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
             List<JobInfo> jobs = [];
-            foreach (JobQueue each in await QueuesAsync(session, parsed.GetValue(queue)).ConfigureAwait(false))
+            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)).ConfigureAwait(false))
             {
                 jobs.AddRange(
                     await each.ListAsync(parsed.GetValue(state), session.CancellationToken)
@@ -91,7 +91,7 @@ internal static class JobCommands
     private static Command Change(
         CommandLineOptions common,
         Command command,
-        Func<JobQueue, string, CancellationToken, ValueTask<bool>> change,
+        Func<LoomJobs, string, CancellationToken, ValueTask<bool>> change,
         string fix
     ) => OnJob(common, command, async (session, queue, id) =>
         {
@@ -122,7 +122,7 @@ internal static class JobCommands
         common.SetAction(command, async (parsed, session) =>
         {
             List<(string, JobSchedule)> all = [];
-            foreach (JobQueue each in await QueuesAsync(session, parsed.GetValue(queue)).ConfigureAwait(false))
+            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)).ConfigureAwait(false))
             {
                 IReadOnlyList<JobSchedule> own = await each.ListSchedulesAsync(session.CancellationToken)
                     .ConfigureAwait(false);
@@ -138,7 +138,7 @@ internal static class JobCommands
     private static Command OnJob(
         CommandLineOptions common,
         Command command,
-        Func<CommandSession, JobQueue, string, Task> action
+        Func<CommandSession, LoomJobs, string, Task> action
     )
     {
         Argument<string> queue = new("queue") { Description = "the job's queue" };
@@ -168,7 +168,7 @@ internal static class JobCommands
     private static Argument<string?> SomeQueue() =>
         new("queue") { Arity = ArgumentArity.ZeroOrOne, Description = "only this queue" };
 
-    private static async Task<JobDetails> RequireAsync(CommandSession session, JobQueue queue, string id) =>
+    private static async Task<JobDetails> RequireAsync(CommandSession session, LoomJobs queue, string id) =>
         await queue.GetAsync(id, session.CancellationToken).ConfigureAwait(false)
         ?? throw new CommandException(
             ExitCode.NotFound,
@@ -176,19 +176,19 @@ internal static class JobCommands
             "loom jobs list shows the jobs; one that is done is forgotten after an hour by default"
         );
 
-    private static async Task<JobQueue[]> QueuesAsync(CommandSession session, string? only)
+    private static async Task<LoomJobs[]> QueuesAsync(CommandSession session, string? only)
     {
         IReadOnlyList<string> names = only is not null
             ? [only]
-            : await JobQueue.NamesAsync(Runner(session), session.CancellationToken).ConfigureAwait(false);
+            : await LoomJobs.NamesAsync(Runner(session), session.CancellationToken).ConfigureAwait(false);
         return [.. names.Select(name => Queue(session, name))];
     }
 
-    private static JobQueue Queue(CommandSession session, string name)
+    private static LoomJobs Queue(CommandSession session, string name)
     {
         try
         {
-            return new JobQueue(Runner(session), name);
+            return new LoomJobs(Runner(session), name);
         }
         catch (ArgumentException)
         {

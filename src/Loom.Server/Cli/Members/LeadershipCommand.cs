@@ -54,7 +54,7 @@ internal static class LeadershipCommand
                 { ClientUrls.Count: 0 } embedded => throw new CommandException(
                     ExitCode.Failure,
                     $"the leader {embedded.Name} has no client port, so nothing was changed",
-                    "call TransferLeadershipAsync in its application"
+                    "call Cluster.TransferLeadershipAsync in its application"
                 ),
                 { } leader when !leader.ClientUrls.Any(session.Client.MayFollow) => throw new CommandException(
                     ExitCode.Failure,

@@ -22,7 +22,7 @@ internal sealed class DistributedCacheTests
 
     private IDistributedCache Cache => host.Services.GetRequiredService<IDistributedCache>();
 
-    private ILoomStore Store => host.Services.GetRequiredKeyedService<ILoomStore>("side");
+    private ILoomReplica Store => host.Services.GetRequiredKeyedService<ILoomReplica>("side");
 
     [SetUp]
     public async Task StartAsync()
@@ -233,7 +233,7 @@ internal sealed class DistributedCacheTests
     public async Task A_store_without_space_still_serves_a_sliding_entry()
     {
         await Cache.SetStringAsync("a", "1", options: new() { SlidingExpiration = Hour });
-        await Store.RaiseAlarmAsync(AlarmKind.NoSpace, Store.Status.Raft.MemberId);
+        await Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, Store.Status.Raft.MemberId);
         clock.Advance(Hour / 2);
 
         Assert.That(await Cache.GetStringAsync("a"), Is.EqualTo("1"));

@@ -56,7 +56,7 @@ internal sealed class HybridCacheTests
             }
         }
 
-        ILoomStore store = fleet.Get<ILoomStore>(0);
+        ILoomReplica store = fleet.Get<ILoomReplica>(0);
         Revision before = await store.ReadBarrierAsync();
         await first.RemoveByTagAsync("fruit");
         await first.RemoveAsync("bread");
@@ -141,14 +141,14 @@ internal sealed class HybridCacheTests
         await fleet.Get<IDistributedCache>(0).SetStringAsync("a", "1", options);
         await fleet.Get<IDistributedCache>(1).SetStringAsync("b", "2", options);
 
-        Assert.That((await fleet.Get<ILoomStore>().Leases.ListAsync()).Ids, Has.Count.EqualTo(1));
+        Assert.That((await fleet.Get<ILoomReplica>().Leases.ListAsync()).Ids, Has.Count.EqualTo(1));
         Assert.That(await fleet.Get<IDistributedCache>(0).GetStringAsync("b"), Is.EqualTo("2"));
     }
 
     /// <summary>A server that starts before its cluster has formed begins to watch a little later.</summary>
     private static Task AllFollowAsync(Fleet fleet, int count) =>
         Wait.UntilAsync(() =>
-            Enumerable.Range(0, count).All(server => fleet.Get<ILoomStore>(server).Status.Watches == 1)
+            Enumerable.Range(0, count).All(server => fleet.Get<ILoomReplica>(server).Status.Watches == 1)
         );
 
     private static async Task<string?> LookAsync(Fleet fleet, int server, string key) =>

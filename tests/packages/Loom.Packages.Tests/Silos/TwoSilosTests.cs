@@ -29,7 +29,7 @@ internal sealed class TwoSilosTests
     private TestCluster cluster = null!;
     private Process node = null!;
 
-    private ILoomStore ClientStore => cluster.ServiceProvider.GetRequiredService<ILoomStore>();
+    private ILoomReplica ClientStore => cluster.ServiceProvider.GetRequiredService<ILoomReplica>();
 
     [SetUp]
     public async Task StartAsync()
@@ -112,7 +112,7 @@ internal sealed class TwoSilosTests
 
     private static IServiceProvider ServicesOf(SiloHandle silo) => ((InProcessSiloHandle)silo).SiloHost.Services;
 
-    private static ILoomStore StoreOf(SiloHandle silo) => ServicesOf(silo).GetRequiredService<ILoomStore>();
+    private static ILoomReplica StoreOf(SiloHandle silo) => ServicesOf(silo).GetRequiredService<ILoomReplica>();
 
     /// <summary>A repeated call may find its own number.</summary>
     private static async Task RaiseAsync(List<ICounter> counters, int to) =>
@@ -144,12 +144,12 @@ internal sealed class TwoSilosTests
             LoomStatus status = ClientStore.Status;
             MemberId? wanted = status.Configuration.Members.FirstOrDefault(member => member.Name == "m2")?.Id;
             foreach (
-                ILoomStore store in cluster
+                ILoomReplica store in cluster
                     .Silos.Select(StoreOf)
                     .Where(store => wanted is not null && store.Status.Raft.Role == NodeRole.Leader)
             )
             {
-                await ((Task)store.TransferLeadershipAsync(wanted!.Value).AsTask()).ConfigureAwait(
+                await ((Task)store.Cluster.TransferLeadershipAsync(wanted!.Value).AsTask()).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing
                 );
             }

@@ -41,7 +41,7 @@ internal sealed class DataProtectionTests
             ring.GetAllElements().Where(element => element.Name == "note").Select(element => element.Value),
             Is.EquivalentTo(new[] { "1", "2" })
         );
-        await fleet.Get<ILoomStore>().PutAsync("data-protection/stray"u8.ToArray(), "text"u8.ToArray());
+        await fleet.Get<ILoomReplica>().PutAsync("data-protection/stray"u8.ToArray(), "text"u8.ToArray());
         Assert.That(
             ring.GetAllElements,
             Throws.InstanceOf<InvalidDataException>().With.Message.Contains("data-protection/stray")
@@ -64,7 +64,7 @@ internal sealed class DataProtectionTests
             .KeyId;
 
         await fleet[0].StopAsync();
-        await Wait.UntilAsync(() => fleet.Get<ILoomStore>(1).Status.Raft.NoQuorum);
+        await Wait.UntilAsync(() => fleet.Get<ILoomReplica>(1).Status.Raft.NoQuorum);
 
         Assert.That(fleet.Get<IKeyManager>(1).GetAllKeys().Select(key => key.KeyId), Does.Contain(made));
     }

@@ -47,7 +47,7 @@ internal sealed class SessionTests
         }
 
         await fleet[0].StopAsync();
-        await Fleet.ReadyAsync(fleet.Get<ILoomStore>(1));
+        await Fleet.ReadyAsync(fleet.Get<ILoomReplica>(1));
         seen.Add(await browser.GetStringAsync(new Uri(fleet[1].Urls.Single())));
 
         Assert.That(seen, Is.EqualTo(new[] { "1", "2", "3", "4", "5" }));
@@ -74,7 +74,7 @@ internal sealed class SessionTests
         {
             await host.StartAsync();
             await host.Services.GetRequiredService<HybridCache>().SetAsync("a", "1");
-            ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+            ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
             Assert.That(store.Get("cache/a"u8.ToArray()), Is.Not.Null);
             Assert.That(store.Range(new RangeQuery(KeyRange.Prefix("data-protection/"))).Count, Is.EqualTo(1));
             await host.StopAsync();

@@ -23,7 +23,7 @@ internal sealed class Fleet : IAsyncDisposable
 
     public string Prefix { get; init; } = "";
 
-    public ILoomStore this[string name] => running[name].Services.GetRequiredService<ILoomStore>();
+    public ILoomReplica this[string name] => running[name].Services.GetRequiredService<ILoomReplica>();
 
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
@@ -98,7 +98,7 @@ internal sealed class Fleet : IAsyncDisposable
     /// <summary>Enables the users root and ann. Ann's role "app" may read the keys under app/.</summary>
     public async Task AddUsersAsync(string name)
     {
-        LoomAuth auth = this[name].Auth;
+        ILoomAuth auth = this[name].Auth;
         await auth.AddUserAsync("root", Password);
         await auth.AddRoleAsync("root");
         await auth.GrantRoleAsync("root", "root");

@@ -10,7 +10,7 @@ internal sealed class Sample : IAsyncDisposable
 
     private readonly Stack<IAsyncDisposable> held = [];
 
-    public static async Task<Sample> AddAsync(ILoomStore store)
+    public static async Task<Sample> AddAsync(ILoomReplica store)
     {
         Sample sample = new();
         LoomWatchStream watches = store.OpenWatches();

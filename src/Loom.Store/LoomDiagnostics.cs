@@ -1,35 +1,37 @@
+using Loom.Store.Access;
+
 namespace Loom.Store;
 
-// Where the time of writes went.
-public sealed partial class LoomCluster
+/// <summary>The calls of <see cref="ILoomDiagnostics"/> for one caller.</summary>
+internal sealed class LoomDiagnostics(CallerAccess access) : ILoomDiagnostics
 {
-    /// <summary>
-    /// Records the writes that the calling code makes on this member, until the result is disposed of. That includes the
-    /// methods that it awaits and the tasks that it starts. The writes do not wait for their reports.
-    /// The stores of Loom.Testing record nothing.
-    /// </summary>
-    /// <example>
-    /// <code>
-    /// using WriteRecorder recorder = store.Cluster.RecordWrites();
-    /// await store.PutAsync(key, value);
-    /// WriteReport report = (await recorder.ReportsAsync()).Single();
-    /// </code>
-    /// </example>
+    public async Task<IReadOnlyList<LoomEvent>> EventsAsync(
+        DateTimeOffset since,
+        CancellationToken cancellationToken = default
+    )
+    {
+        access.ThrowIfClosed();
+        if (!access.Trusts)
+        {
+            await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        return access.Replica.Events is { } events
+            ? await events.Cluster.GatherAsync(since, cancellationToken).ConfigureAwait(false)
+            : [];
+    }
+
+    public IAsyncEnumerable<AuditRecord> AuditAsync(
+        AuditQuery? query = null,
+        CancellationToken cancellationToken = default
+    ) => CallerAudit.ReadAsync(access, query ?? new AuditQuery(), cancellationToken);
+
     public WriteRecorder RecordWrites()
     {
         access.ThrowIfClosed();
         return new WriteRecorder(access.Replica.Observer?.Recordings);
     }
 
-    /// <summary>
-    /// The slowest writes of all members, the slowest first. Each member keeps its five slowest writes of each minute for
-    /// an hour, in memory. The call needs no quorum, and waits at most three seconds for a member.
-    /// When users are enabled, only root gets the keys.
-    /// </summary>
-    /// <param name="count">How many writes at most: 1 to 100.</param>
-    /// <param name="within">How far to look back: more than zero, and at most the default of one hour.</param>
-    /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken, StateAwaited.</exception>
     public async Task<SlowWrites> SlowestWritesAsync(
         int count = 10,
         TimeSpan? within = null,

@@ -3,7 +3,7 @@ using static Loom.Store.Conditions;
 
 namespace Loom.Store;
 
-public partial class JobQueue
+public sealed partial class LoomJobs
 {
     /// <summary>
     /// Adds or changes a recurring job. Every server may call this at each start: the same schedule changes nothing, and

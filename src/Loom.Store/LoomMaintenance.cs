@@ -6,19 +6,21 @@ using Loom.Store.Replica;
 
 namespace Loom.Store;
 
-// The calls of an operator: compaction, hashes, alarms, backups, and who leads.
-public sealed partial class LoomStore
+/// <summary>The maintenance calls of one caller.</summary>
+internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 {
     private static readonly TimeSpan TrimPause = TimeSpan.FromMilliseconds(20);
 
-    /// <inheritdoc/>
+    public ValueTask<LoomStatus> StatusAsync(CancellationToken cancellationToken = default) =>
+        new(access.Replica.Status);
+
     public async ValueTask<Revision> CompactAsync(
         Revision revision,
         bool physical = false,
         CancellationToken cancellationToken = default
     )
     {
-        ProposalResult answer = await Access
+        ProposalResult answer = await access
             .ProposeAsync(new CompactCommand(revision.Number), cancellationToken)
             .ConfigureAwait(false);
         if (physical)
@@ -29,57 +31,36 @@ public sealed partial class LoomStore
         return new Revision(answer.Outcome.Revision);
     }
 
-    /// <inheritdoc/>
     public async ValueTask<HashResult> HashAsync(
         Revision revision = default,
         CancellationToken cancellationToken = default
     )
     {
         await CatchUpAsync(cancellationToken).ConfigureAwait(false);
-        await Access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
-        return await Replica.Hashes.RunAsync(revision.Number, cancellationToken).ConfigureAwait(false);
+        await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+        return await access.Replica.Hashes.RunAsync(revision.Number, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <inheritdoc/>
-    public async ValueTask TransferLeadershipAsync(
-        MemberId target = default,
-        CancellationToken cancellationToken = default
-    )
-    {
-        Access.ThrowIfClosed();
-        if (!Access.Trusts)
-        {
-            // It needs a quorum anyway, so who was root a moment ago is no more, also where that is not applied yet.
-            await Access.BarrierAsync(cancellationToken).ConfigureAwait(false);
-            await Access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
-        }
-
-        await Replica.TransferLeadershipAsync(target, cancellationToken).ConfigureAwait(false);
-    }
-
-    /// <inheritdoc/>
-    public ValueTask<AlarmResult> RaiseAlarmAsync(
+    public ValueTask<Alarm?> RaiseAlarmAsync(
         AlarmKind kind,
         MemberId member,
         CancellationToken cancellationToken = default
     ) => AlarmAsync(new AlarmCommand(Raises: true, new Alarm(kind, member)), cancellationToken);
 
-    /// <inheritdoc/>
-    public ValueTask<AlarmResult> DisarmAlarmAsync(
+    public ValueTask<Alarm?> DisarmAlarmAsync(
         AlarmKind kind,
         MemberId member,
         CancellationToken cancellationToken = default
     ) => AlarmAsync(new AlarmCommand(Raises: false, new Alarm(kind, member)), cancellationToken);
 
-    /// <inheritdoc/>
-    public async ValueTask<LoomBackupStream> OpenBackupAsync(CancellationToken cancellationToken = default)
+    public async ValueTask<Stream> OpenBackupAsync(CancellationToken cancellationToken = default)
     {
         await CatchUpAsync(cancellationToken).ConfigureAwait(false);
-        await Access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
-        LoomBackupStream backup = new(await Replica.CaptureAsync(cancellationToken).ConfigureAwait(false));
-        Replica.Events?.BackupOpened(CallerAudit.Describe(Access), backup.Revision);
+        await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+        LoomBackupStream backup = new(await access.Replica.CaptureAsync(cancellationToken).ConfigureAwait(false));
+        access.Replica.Events?.BackupOpened(CallerAudit.Describe(access), backup.Revision);
         await CallerAudit
-            .NoteAsync(Access, AuditNoteCommand.Backup, $"revision {backup.Revision.Number}", cancellationToken)
+            .NoteAsync(access, AuditNoteCommand.Backup, $"revision {backup.Revision.Number}", cancellationToken)
             .ConfigureAwait(false);
         return backup;
     }
@@ -90,7 +71,7 @@ public sealed partial class LoomStore
     /// </summary>
     private async ValueTask TrimAsync(Revision revision, CancellationToken cancellationToken)
     {
-        StoreReplica replica = Replica;
+        StoreReplica replica = access.Replica;
         while (replica.Machine.Trimming.Done < revision.Number)
         {
             replica.ThrowIfClosed();
@@ -110,15 +91,15 @@ public sealed partial class LoomStore
     /// </summary>
     private async ValueTask CatchUpAsync(CancellationToken cancellationToken)
     {
-        Access.ThrowIfClosed();
-        if (Access.Trusts || Replica.Status.Raft is { NoQuorum: true } or { Leader.IsNone: true })
+        access.ThrowIfClosed();
+        if (access.Trusts || access.Replica.Status.Raft is { NoQuorum: true } or { Leader.IsNone: true })
         {
             return;
         }
 
         try
         {
-            await Access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+            await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (LoomException exception)
             when (exception.Code
@@ -128,10 +109,11 @@ public sealed partial class LoomStore
             ) { }
     }
 
-    private async ValueTask<AlarmResult> AlarmAsync(AlarmCommand command, CancellationToken cancellationToken)
+    private async ValueTask<Alarm?> AlarmAsync(AlarmCommand command, CancellationToken cancellationToken)
     {
-        ProposalResult answer = await Access.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
-        return answer.Result as AlarmResult
-            ?? new AlarmResult(new Revision(answer.Outcome.Revision), answer.Outcome.Extra == 0 ? null : command.Alarm);
+        ProposalResult answer = await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        return answer.Result is AlarmResult result ? result.Alarm
+            : answer.Outcome.Extra == 0 ? null
+            : command.Alarm;
     }
 }

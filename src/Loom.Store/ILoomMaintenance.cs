@@ -1,0 +1,51 @@
+using Loom.Raft;
+
+namespace Loom.Store;
+
+/// <summary>
+/// An operator's calls: status, compaction, hashes, alarms and backups. "This replica" is the member that serves the call.
+/// </summary>
+/// <remarks>Errors are those of <see cref="ILoomStore"/>. Later versions may add members to this interface.</remarks>
+public interface ILoomMaintenance
+{
+    /// <summary>The state of this replica, as <see cref="ILoomReplica.Status"/>. It needs no quorum and no permission.</summary>
+    ValueTask<LoomStatus> StatusAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Discards history up to a revision, as etcd's Compact. With <paramref name="physical"/> it waits until this
+    /// replica's index has let go of it, so that its memory is free. Disk space comes back later, in the background.
+    /// Returns the current revision.
+    /// </summary>
+    ValueTask<Revision> CompactAsync(
+        Revision revision,
+        bool physical = false,
+        CancellationToken cancellationToken = default
+    );
+
+    /// <summary>
+    /// etcd's HashKV over the history at a revision (0 = current), bit-identical to etcd's for the same history. It
+    /// reads every record of this replica: one is computed at a time, others wait. Cancelling stops it, waiting or
+    /// under way.
+    /// </summary>
+    ValueTask<HashResult> HashAsync(Revision revision = default, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Raises an alarm of a member, as an operator does: it stays until <see cref="DisarmAlarmAsync"/>, whatever
+    /// becomes of its cause. One that is active already stays as it is.
+    /// The active ones are in <see cref="LoomStatus.Alarms"/>. Admitted whatever alarm is active.
+    /// </summary>
+    /// <returns>The alarm as it is active now.</returns>
+    ValueTask<Alarm?> RaiseAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
+
+    /// <summary>Disarms an alarm. If its cause is still there, the member raises it again.</summary>
+    /// <returns>The alarm that was active; null if there was none.</returns>
+    ValueTask<Alarm?> DisarmAlarmAsync(AlarmKind kind, MemberId member, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Begins a backup of this replica: everything that it has applied, at one revision, while it goes on. With
+    /// <see cref="ILoomStore.ReadBarrierAsync"/> before it, everything that was acknowledged until then is in it; without a quorum
+    /// a member still gives what it has. Two at a time (Overloaded). Copy the stream to its end, and verify what was
+    /// kept: <c>LoomBackup</c>.
+    /// </summary>
+    ValueTask<Stream> OpenBackupAsync(CancellationToken cancellationToken = default);
+}

@@ -1,0 +1,31 @@
+using Loom.Raft;
+
+namespace Loom.Store;
+
+/// <summary>What Loom's own layers need of a store beside its public interfaces.</summary>
+internal static class ReplicaCalls
+{
+    extension(ILoomCluster cluster)
+    {
+        public MemberQuestions Questions => ((LoomCluster)cluster).Questions;
+    }
+
+    public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
+
+    /// <summary>
+    /// A read inside a synchronous function of the caller, such as an update. A store that is no replica blocks the
+    /// thread until its response is there.
+    /// </summary>
+    public static KeyValue? GetNow(this ILoomStore store, ReadOnlyMemory<byte> key) =>
+        store is ILoomReplica replica ? replica.Get(key) : Wait(store.GetAsync(key, ReadConsistency.Local));
+
+    /// <inheritdoc cref="GetNow"/>
+    public static RangeResult RangeNow(this ILoomStore store, RangeQuery query) =>
+        store is ILoomReplica replica ? replica.Range(query) : Wait(store.RangeAsync(query, ReadConsistency.Local));
+
+    /// <inheritdoc cref="GetNow"/>
+    public static LoomStatus StatusNow(this ILoomStore store) =>
+        store is ILoomReplica replica ? replica.Status : Wait(store.Maintenance.StatusAsync());
+
+    private static T Wait<T>(ValueTask<T> read) => read.AsTask().GetAwaiter().GetResult();
+}
