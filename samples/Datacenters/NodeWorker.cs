@@ -19,8 +19,8 @@ internal sealed class NodeWorker(Provisioning provisioning, HttpClient cloud, IC
             // The step that a dead worker was in is done again, so the cloud must take a call twice.
             // The token stops the call when this worker has lost the job.
             NodeTask task = new(node, Steps[step], datacenter);
-            using HttpResponseMessage answer = await cloud.PostAsJsonAsync("/tasks", task, cancellationToken);
-            answer.EnsureSuccessStatusCode();
+            using HttpResponseMessage response = await cloud.PostAsJsonAsync("/tasks", task, cancellationToken);
+            response.EnsureSuccessStatusCode();
 
             // The progress and the task are one write. The store refuses it if another worker has the job by now.
             await job.HeartbeatAsync(

@@ -8,7 +8,7 @@ namespace Loom.Samples;
 // How a story talks to its servers. Every wait ends with a SampleFailedException after 90 s.
 public sealed partial class Fleet
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
 
     private readonly HttpClient http = new(new SocketsHttpHandler { UseProxy = false })
     {
@@ -17,7 +17,7 @@ public sealed partial class Fleet
 
     private int repeats;
 
-    /// <summary>How often a request other than GET was sent again, because it got no answer or a server error.</summary>
+    /// <summary>How often a request other than GET was sent again, because it got no response or a server error.</summary>
     public int Repeats => repeats;
 
     /// <summary>Sends a request until its answer is no server error, as a client should. The body goes as JSON.</summary>
@@ -27,18 +27,18 @@ public sealed partial class Fleet
         object? body = null
     )
     {
-        (HttpStatusCode Status, string Body) answer = default;
+        (HttpStatusCode Status, string Body) result = default;
         await UntilAsync(
-            () => $"an answer to {method} {url} (the last was {(int)answer.Status} {answer.Body})",
+            () => $"an answer to {method} {url} (the last was {(int)result.Status} {result.Body})",
             async () =>
             {
-                answer = await SendOnceAsync(method, url, body);
-                bool isFinal = answer.Status < HttpStatusCode.InternalServerError;
+                result = await SendOnceAsync(method, url, body);
+                bool isFinal = result.Status < HttpStatusCode.InternalServerError;
                 Interlocked.Add(ref repeats, isFinal || method == HttpMethod.Get ? 0 : 1);
                 return isFinal;
             }
         );
-        return answer;
+        return result;
     }
 
     /// <summary>Sends a PUT, which must succeed.</summary>
@@ -75,10 +75,10 @@ public sealed partial class Fleet
         return Servers[turn % Servers.Count];
     }
 
-    private static string BodyOf(string url, (HttpStatusCode Status, string Body) answer) =>
-        answer.Status < HttpStatusCode.MultipleChoices
-            ? answer.Body
-            : throw new SampleFailedException($"{url} answered {(int)answer.Status} {answer.Body}");
+    private static string BodyOf(string url, (HttpStatusCode Status, string Body) result) =>
+        result.Status < HttpStatusCode.MultipleChoices
+            ? result.Body
+            : throw new SampleFailedException($"{url} answered {(int)result.Status} {result.Body}");
 
     private async Task UntilAsync(Func<string> what, Func<Task<bool>> holds)
     {
@@ -86,9 +86,9 @@ public sealed partial class Fleet
         while (!await holds())
         {
             RequireNoCrash();
-            if (waited.Elapsed > Patience)
+            if (waited.Elapsed > Timeout)
             {
-                throw new SampleFailedException($"The sample waited {Patience.TotalSeconds} s in vain for {what()}.");
+                throw new SampleFailedException($"The sample waited {Timeout.TotalSeconds} s in vain for {what()}.");
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(100), interrupt);
@@ -104,9 +104,9 @@ public sealed partial class Fleet
             using HttpResponseMessage response = await http.SendAsync(request, interrupt);
             return (response.StatusCode, await response.Content.ReadAsStringAsync(interrupt));
         }
-        catch (Exception fault) when (fault is HttpRequestException or TaskCanceledException)
+        catch (Exception exception) when (exception is HttpRequestException or TaskCanceledException)
         {
-            return (HttpStatusCode.ServiceUnavailable, fault.Message);
+            return (HttpStatusCode.ServiceUnavailable, exception.Message);
         }
     }
 }

@@ -54,10 +54,10 @@ public static class Launcher
         {
             return 130;
         }
-        catch (Exception fault)
+        catch (Exception exception)
         {
             Console.Error.Write(fleet.LastOutput());
-            Console.Error.WriteLine($"FAILED: {(fault is SampleFailedException ? fault.Message : fault)}");
+            Console.Error.WriteLine($"FAILED: {(exception is SampleFailedException ? exception.Message : exception)}");
             return 1;
         }
     }

@@ -72,12 +72,12 @@ internal static class Story
             {
                 // Every tenth customer clicks twice.
                 Guid id = Guid.NewGuid();
-                (HttpStatusCode Status, string Body)[] answers = await Task.WhenAll(
+                (HttpStatusCode Status, string Body)[] responses = await Task.WhenAll(
                     Enumerable
                         .Range(0, number % 10 == 0 ? 2 : 1)
                         .Select(_ => fleet.SendAsync(HttpMethod.Put, $"{shop}/orders/{id}", Apple(number)))
                 );
-                if (answers.Any(answer => answer.Status is HttpStatusCode.Created or HttpStatusCode.OK))
+                if (responses.Any(response => response.Status is HttpStatusCode.Created or HttpStatusCode.OK))
                 {
                     accepted.Add(id);
                 }

@@ -96,9 +96,9 @@ internal sealed class Story(Fleet fleet)
 
     private Task BookAsync()
     {
-        int seat = booked.Count + 1;
-        booked[seat] = $"guest-{seat}";
-        return fleet.PutAsync($"{east.Url}/seats/{seat}/{booked[seat]}", body: "");
+        int placement = booked.Count + 1;
+        booked[placement] = $"guest-{placement}";
+        return fleet.PutAsync($"{east.Url}/seats/{placement}/{booked[placement]}", body: "");
     }
 
     private Task<Progress> ProgressAsync() => fleet.GetAsync<Progress>($"{south.Url}/progress");

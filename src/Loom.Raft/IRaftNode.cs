@@ -68,5 +68,5 @@ public interface IRaftNode : IAsyncDisposable
     Configuration Configuration { get; }
 
     /// <summary>Asks the members for facts that are not in the log, and answers them.</summary>
-    MemberQuestions Questions { get; }
+    MemberRpc Rpc { get; }
 }

@@ -34,7 +34,7 @@ public sealed class RaftDirectory : IDisposable
             );
         }
         RaftDirectory opened = new(directory, DirectoryLock.AcquireExisting(directory));
-        if (opened.hold is not null || DirectoryExamination.IsDataDirectory(ReadOnlyFileSystem.Instance, directory))
+        if (opened.hold is not null || DirectoryInspector.IsDataDirectory(ReadOnlyFileSystem.Instance, directory))
         {
             return opened;
         }
@@ -47,7 +47,7 @@ public sealed class RaftDirectory : IDisposable
     /// <summary>
     /// Reads the identity and the whole log and checks every checksum. What is wrong is in the report.
     /// </summary>
-    public RaftDirectoryReport Examine() => DirectoryExamination.Run(ReadOnlyFileSystem.Instance, Path);
+    public RaftDirectoryReport Examine() => DirectoryInspector.Run(ReadOnlyFileSystem.Instance, Path);
 
     /// <summary>
     /// Opens the state that this directory holds, so that the log can be applied to it. What is damaged is left out:

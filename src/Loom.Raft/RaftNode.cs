@@ -90,7 +90,7 @@ public sealed class RaftNode : IRaftNode
             Options = copy,
             Seed = seed,
             Log = (copy.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Raft"),
-            Lanes = LaneSettings.For(copy.HeartbeatInterval, copy.ElectionTimeout, copy.MaxProposalBytes),
+            Channels = ChannelSettings.For(copy.HeartbeatInterval, copy.ElectionTimeout, copy.MaxProposalBytes),
             Tls = OpenTls(copy),
         };
     }
@@ -148,7 +148,7 @@ public sealed class RaftNode : IRaftNode
     public Configuration Configuration => host.Board.Configuration;
 
     /// <inheritdoc/>
-    public MemberQuestions Questions => host.Questions;
+    public MemberRpc Rpc => host.Rpc;
 
     /// <inheritdoc/>
     public ValueTask<ProposalResult> ProposeAsync(
@@ -196,7 +196,7 @@ public sealed class RaftNode : IRaftNode
     {
         ArgumentNullException.ThrowIfNull(change);
 
-        // The change is judged by the members as this replica knows them, so it must know the newest.
+        // The change is checked by the members as this replica knows them, so it must know the newest.
         _ = await ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Changes.TryRent() ?? throw Overloaded();
         if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, Deadline(), call)), 0))

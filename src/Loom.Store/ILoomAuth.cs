@@ -7,7 +7,7 @@ namespace Loom.Store;
 /// </summary>
 /// <remarks>
 /// The process that embeds the store is no caller: what it calls on the store itself has every right, enabled or not.
-/// <see cref="ILoomStore.As"/> gives a view that is judged.
+/// <see cref="ILoomStore.As"/> gives a view that is checked.
 /// <para>Durability: a change that returned is flushed on a majority of voters and applied here; it holds for
 /// everything that comes after it in the log, on every member. Reads here are linearizable.</para>
 /// <para>Only root may call what is here, once it is enabled, but for
@@ -61,7 +61,7 @@ public interface ILoomAuth
 
     /// <summary>
     /// Whether a password is right, without a token: for a server that makes tokens of its own, signed ones for
-    /// instance. The auth revision in the answer belongs into them (<see cref="LoomIdentity.OfUser(string, long)"/>).
+    /// instance. The auth revision in the response belongs into them (<see cref="LoomIdentity.OfUser(string, long)"/>).
     /// The parameters and errors are those of
     /// <see cref="AuthenticateAsync(string, string, string, CancellationToken)"/>.
     /// </summary>
@@ -160,7 +160,7 @@ public interface ILoomAuth
 
     /// <summary>
     /// Refuses a caller of whom nothing is known, by what this replica has applied. For what a server gives to any user
-    /// and the store does not judge, such as <see cref="ILoomReplica.Status"/>.
+    /// and the store does not check, such as <see cref="ILoomReplica.Status"/>.
     /// </summary>
     /// <returns>The user's name; null while authentication is not enabled, and for the embedding process.</returns>
     /// <exception cref="LoomException">AuthenticationRequired, InvalidToken.</exception>
@@ -168,7 +168,7 @@ public interface ILoomAuth
 
     /// <summary>
     /// Refuses every caller but root, by what this replica has applied. It is for operations of a server that the store
-    /// does not judge.
+    /// does not check.
     /// </summary>
     /// <exception cref="LoomException">AuthenticationRequired, InvalidToken, PermissionDenied.</exception>
     ValueTask RequireRootAsync(CancellationToken cancellationToken = default);

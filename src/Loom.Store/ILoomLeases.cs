@@ -37,7 +37,7 @@ public interface ILoomLeases
     /// <summary>
     /// Renews a lease: it has its whole time to live again from the moment at which the log took the renewal in. One
     /// that is due and has not ended yet is renewed as well. What many callers of this member ask for at a time goes
-    /// into the log together. A lease that is not there is an answer, not an error: <see cref="LeaseRenewal.Lives"/> is
+    /// into the log together. A lease that is not there is a response, not an error: <see cref="LeaseRenewal.Lives"/> is
     /// false then, and its keys are gone.
     /// </summary>
     /// <remarks>

@@ -30,10 +30,10 @@ public interface ILoomStore : IAsyncDisposable
         CancellationToken cancellationToken = default
     );
 
-    /// <summary>Put with every option; the answer may hold the previous pair.</summary>
+    /// <summary>Put with every option; the response may hold the previous pair.</summary>
     ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes a key or range; the answer says how many and, if asked, which.</summary>
+    /// <summary>Deletes a key or range; the response says how many and, if asked, which.</summary>
     ValueTask<DeleteResult> DeleteAsync(DeleteOperation delete, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a key or range.</summary>
@@ -134,8 +134,8 @@ public interface ILoomStore : IAsyncDisposable
     ILoomDiagnostics Diagnostics { get; }
 
     /// <summary>
-    /// The same store as a caller may use it: every call on the view is made, and judged, as this identity.
-    /// <see cref="ILoomReplica.Status"/> is not judged: a server that shows it to its callers asks
+    /// The same store as a caller may use it: every call on the view is made, and checked, as this identity.
+    /// <see cref="ILoomReplica.Status"/> is not checked: a server that shows it to its callers asks
     /// <see cref="ILoomAuth.RequireUserAsync"/> first.
     /// The view costs next to nothing and owns nothing: disposing of it does nothing.
     /// Make one per request of the caller. A view whose token was good once goes on when the token's time is over, so

@@ -78,18 +78,21 @@ internal sealed class LoomAuth : ILoomAuth
             string secret = RandomNumberGenerator.GetString(Letters, SecretLetters);
             try
             {
-                ProposalResult answer = await access
+                ProposalResult response = await access
                     .ProposeTrustedAsync(
                         new AuthenticateCommand(user, LoomIdentity.DigestOf(secret), right.AuthRevision),
                         cancellationToken
                     )
                     .ConfigureAwait(false);
                 return new AuthToken(
-                    new Revision(answer.Outcome.Revision),
-                    string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{secret}.{answer.Outcome.Extra}")
+                    new Revision(response.Outcome.Revision),
+                    string.Create(
+                        System.Globalization.CultureInfo.InvariantCulture,
+                        $"{secret}.{response.Outcome.Extra}"
+                    )
                 );
             }
-            catch (LoomException fault) when (fault.Code == LoomErrorCode.AuthRevisionOld && tries < MaxTries)
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.AuthRevisionOld && tries < MaxTries)
             {
                 // Users changed while the password was looked at: it may be another by now.
             }
@@ -307,7 +310,7 @@ internal sealed class LoomAuth : ILoomAuth
         )
         {
             throw Refusals.ToException(
-                new Fault(
+                new RequestError(
                     LoomErrorCode.InvalidRequest,
                     "authentication stays disabled: no user with the role root has a password, so it could never be disabled again. Delete the user root and add it with a password, or give the role root to a user who has one"
                 )

@@ -69,7 +69,7 @@ public static partial class LoomBackup
             Configuration list = RaftRestoration.Check(copy.ToRaft());
             if (!RaftRestoration.IsFree(copy.DataDirectory))
             {
-                throw Faults.TargetExists(copy.DataDirectory);
+                throw NodeErrors.TargetExists(copy.DataDirectory);
             }
 
             double work = Math.Max(1, new FileInfo(path).Length) * (dryRun ? 1.0 : 2.0);
@@ -104,9 +104,9 @@ public static partial class LoomBackup
                 HasOldToken = backup.Description.HasToken(copy.ClusterToken),
             };
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.Translate(fault, isWrite: false, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
     }
 
@@ -120,7 +120,7 @@ public static partial class LoomBackup
         };
         if (bump < 0 || bump > MaxRevision - state.Revision)
         {
-            throw Faults.BadBump(bump, state.Revision);
+            throw NodeErrors.BadBump(bump, state.Revision);
         }
 
         return bump == 0

@@ -114,9 +114,9 @@ internal sealed class LoomBackupStream : Stream
         {
             piece = writer.Next();
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.Translate(fault, isWrite: false, CancellationToken.None);
+            throw NodeErrors.Translate(exception, isWrite: false, CancellationToken.None);
         }
     }
 

@@ -16,12 +16,12 @@ internal sealed class LoomCluster : ILoomCluster
 
     /// <summary>Asks the members for facts that are not in the store, such as their disks, and answers them.</summary>
     /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
-    public MemberQuestions Questions
+    public MemberRpc Rpc
     {
         get
         {
             access.RequireRoot();
-            return access.Replica.Questions;
+            return access.Replica.Rpc;
         }
     }
 
@@ -94,7 +94,7 @@ internal sealed class LoomCluster : ILoomCluster
         }
         catch (RaftException refused)
         {
-            throw Faults.Translate(refused, isWrite: true, CancellationToken.None);
+            throw NodeErrors.Translate(refused, isWrite: true, CancellationToken.None);
         }
     }
 

@@ -39,10 +39,10 @@ internal sealed class LoomLeases : ILoomLeases
             long chosen = id != 0 ? id : DrawId();
             try
             {
-                ProposalResult answer = await access
+                ProposalResult response = await access
                     .ProposeAsync(new LeaseGrantCommand(chosen, seconds), cancellationToken)
                     .ConfigureAwait(false);
-                return new LeaseGrant(new Revision(answer.Outcome.Revision), chosen, TimeSpan.FromSeconds(seconds));
+                return new LeaseGrant(new Revision(response.Outcome.Revision), chosen, TimeSpan.FromSeconds(seconds));
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseExists && id == 0)
             {
@@ -118,7 +118,7 @@ internal sealed class LoomLeases : ILoomLeases
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
         _ = machine.Serving;
 
-        // The list is of one moment, and read while the applier goes on. Then the leases are judged one by one, by the
+        // The list is of one moment, and read while the applier goes on. Then the leases are checked one by one, by the
         // keys that each has at that time, and the lock is released after each.
         access.RequireUser();
         (AllLeases all, long revision) = machine.ReadLeases(static (leases, revision) => (leases.All(), revision));
@@ -132,7 +132,7 @@ internal sealed class LoomLeases : ILoomLeases
 
     /// <summary>
     /// A caller who is not known names a lease that is not known here. It may have been granted a moment ago elsewhere.
-    /// If not, the answer costs the log nothing.
+    /// If not, the response costs the log nothing.
     /// </summary>
     private async ValueTask<LeaseRenewal> RenewUnknownAsync(long id, CancellationToken cancellationToken)
     {

@@ -20,7 +20,7 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
         CancellationToken cancellationToken = default
     )
     {
-        ProposalResult answer = await access
+        ProposalResult response = await access
             .ProposeAsync(new CompactCommand(revision.Number), cancellationToken)
             .ConfigureAwait(false);
         if (physical)
@@ -28,7 +28,7 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
             await TrimAsync(revision, cancellationToken).ConfigureAwait(false);
         }
 
-        return new Revision(answer.Outcome.Revision);
+        return new Revision(response.Outcome.Revision);
     }
 
     public async ValueTask<HashResult> HashAsync(
@@ -86,7 +86,7 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
     }
 
     /// <summary>
-    /// Lets users and roles be the newest before they judge, where there is a quorum; a member that is alone judges by
+    /// Lets users and roles be the newest before they check, where there is a quorum; a member that is alone checks by
     /// what it has, as its backup must be had.
     /// </summary>
     private async ValueTask CatchUpAsync(CancellationToken cancellationToken)
@@ -111,9 +111,9 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 
     private async ValueTask<Alarm?> AlarmAsync(AlarmCommand command, CancellationToken cancellationToken)
     {
-        ProposalResult answer = await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
-        return answer.Result is AlarmResult result ? result.Alarm
-            : answer.Outcome.Extra == 0 ? null
+        ProposalResult response = await access.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        return response.Result is AlarmResult result ? result.Alarm
+            : response.Outcome.Extra == 0 ? null
             : command.Alarm;
     }
 }

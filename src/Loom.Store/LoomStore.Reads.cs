@@ -23,7 +23,7 @@ public sealed partial class LoomStore
         CallerAccess caller = AccessForGet(key);
         hasRead = true;
 
-        // To judge a caller, the revision of what was read must be known: a range tells it.
+        // To check a caller, the revision of what was read must be known: a range tells it.
         return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
             : Range(new RangeQuery(KeyRange.Single(key))).Pairs is [{ } pair] ? pair
             : null;
@@ -136,7 +136,7 @@ public sealed partial class LoomStore
     }
 
     /// <summary>
-    /// A read for a caller (A2). It is judged before, and by the newest users and roles after. It begins again where
+    /// A read for a caller (A2). It is checked before, and by the newest users and roles after. It begins again where
     /// those were not in force yet at the revision that was read.
     /// </summary>
     private TResult Read<TQuery, TResult>(
@@ -153,7 +153,7 @@ public sealed partial class LoomStore
             require(caller, judged.State, query);
             TResult result = read(caller.Replica.Reads, query);
 
-            // Users may have changed while it was read: the newest ones judge what it is now.
+            // Users may have changed while it was read: the newest ones check what it is now.
             PublishedAuth newest = caller.Auth;
             if (!ReferenceEquals(newest, judged))
             {
@@ -180,9 +180,9 @@ public sealed partial class LoomStore
         return caller;
     }
 
-    private static void ThrowIf(Fault? fault)
+    private static void ThrowIf(RequestError? error)
     {
-        if (fault is { } found)
+        if (error is { } found)
         {
             throw Refusals.ToException(found);
         }

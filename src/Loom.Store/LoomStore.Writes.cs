@@ -6,7 +6,7 @@ using Loom.Store.Rules;
 
 namespace Loom.Store;
 
-// Writes: each becomes a command, and the result of the state machine an answer.
+// Writes: each becomes a command, and the result of the state machine a response.
 public sealed partial class LoomStore
 {
     /// <inheritdoc/>
@@ -25,9 +25,11 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
-        ProposalResult answer = await Access.ProposeAsync(new PutCommand(put), cancellationToken).ConfigureAwait(false);
-        return answer.Result as PutResult
-            ?? new PutResult { Revision = new Revision(answer.Outcome.Revision), Deduplicated = true };
+        ProposalResult response = await Access
+            .ProposeAsync(new PutCommand(put), cancellationToken)
+            .ConfigureAwait(false);
+        return response.Result as PutResult
+            ?? new PutResult { Revision = new Revision(response.Outcome.Revision), Deduplicated = true };
     }
 
     /// <inheritdoc/>
@@ -38,14 +40,14 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(delete);
         TransactionReads.ThrowIfInside(this);
-        ProposalResult answer = await Access
+        ProposalResult response = await Access
             .ProposeAsync(new DeleteCommand(delete), cancellationToken)
             .ConfigureAwait(false);
-        return answer.Result as DeleteResult
+        return response.Result as DeleteResult
             ?? new DeleteResult
             {
-                Revision = new Revision(answer.Outcome.Revision),
-                Deleted = answer.Outcome.Extra,
+                Revision = new Revision(response.Outcome.Revision),
+                Deleted = response.Outcome.Extra,
                 Deduplicated = true,
             };
     }
@@ -85,14 +87,14 @@ public sealed partial class LoomStore
         }
 
         TransactionReads.ThrowIfInside(this);
-        ProposalResult answer = await Access
+        ProposalResult response = await Access
             .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
             .ConfigureAwait(false);
-        return answer.Result as TransactionResult
+        return response.Result as TransactionResult
             ?? new TransactionResult
             {
-                Revision = new Revision(answer.Outcome.Revision),
-                Succeeded = answer.Outcome.Branch == 1,
+                Revision = new Revision(response.Outcome.Revision),
+                Succeeded = response.Outcome.Branch == 1,
                 Deduplicated = true,
             };
     }

@@ -84,7 +84,7 @@ public sealed partial class LoomStore : ILoomReplica
     /// <summary>This is the store of another identity (<see cref="As"/>).</summary>
     internal bool IsView => !Access.Trusts;
 
-    private CallerAccess Access => Volatile.Read(ref access) ?? throw Faults.NotOpen();
+    private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();
 
     /// <inheritdoc/>
     ILoomStore ILoomStore.As(LoomIdentity identity) => As(identity);

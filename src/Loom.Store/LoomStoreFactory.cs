@@ -28,7 +28,7 @@ namespace Loom.Store;
 internal static class LoomStoreFactory
 {
     // An applier that pauses for less has found space, or takes less in at a time.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
     {
@@ -38,12 +38,12 @@ internal static class LoomStoreFactory
         }
 
         LoomOptions copy = options.Copy();
-        List<string> faults = [.. copy.Faults(), .. BackupSettings.Faults(copy)];
-        if (faults.Count > 0)
+        List<string> errors = [.. copy.Errors(), .. BackupSettings.Errors(copy)];
+        if (errors.Count > 0)
         {
             throw new LoomException(
                 LoomErrorCode.CannotOpen,
-                "the options cannot be used. Nothing was opened. " + string.Join(" ", faults)
+                "the options cannot be used. Nothing was opened. " + string.Join(" ", errors)
             );
         }
 
@@ -78,8 +78,8 @@ internal static class LoomStoreFactory
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };
-            new PageAnswers(replica, metrics.Times).Register(node.Questions);
-            replica.Inspector = new SelfExamination(
+            new DashboardRpcHandlers(replica, metrics.Times).Register(node.Rpc);
+            replica.Inspector = new MemberInspector(
                 node,
                 copy,
                 () => replica.Status,
@@ -115,9 +115,9 @@ internal static class LoomStoreFactory
                 );
             }
 
-            if (exception is RaftException fault)
+            if (exception is RaftException error)
             {
-                throw Faults.Translate(fault, isWrite: false, cancellationToken);
+                throw NodeErrors.Translate(error, isWrite: false, cancellationToken);
             }
 
             throw;
@@ -137,7 +137,7 @@ internal static class LoomStoreFactory
             TlsFiles files = new(tls, static () => MonotonicClock.Nanoseconds, NullLogger.Instance);
             return new CertificateMonitor(
                 "peer",
-                () => CertificateFacts.InUse("peer", files),
+                () => CertificateReport.InUse("peer", files),
                 StoreMetrics.MeterOf(options.Name, options.DataDirectory),
                 Log(options),
                 TimeProvider.System
@@ -192,7 +192,7 @@ internal static class LoomStoreFactory
             log.LogWarning(StoreEvents.GoalDiffers, "{Goal}", goal);
         }
 
-        if (PreferredPlaces.Unknown(options, cluster) is { } unknown)
+        if (PreferredDatacenterCheck.Unknown(options, cluster) is { } unknown)
         {
             log.LogWarning(StoreEvents.UnknownDatacenter, "{Unknown}", unknown);
         }
@@ -229,7 +229,7 @@ internal static class LoomStoreFactory
             }
 
             stoodAt = status.AppliedIndex;
-            await Task.Delay(Patience, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Timeout, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -249,13 +249,13 @@ internal static class LoomStoreFactory
                 await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
                 return;
             }
-            catch (RaftException fault) when (fault.Code == RaftErrorCode.Failed && node.Status.Failure is not null)
+            catch (RaftException error) when (error.Code == RaftErrorCode.Failed && node.Status.Failure is not null)
             {
-                // Throws, and names the cause, which the answer to a read does not.
+                // Throws, and names the cause, which the response to a read does not.
                 await node.WaitAsync(static _ => false, cancellationToken).ConfigureAwait(false);
             }
-            catch (RaftException fault)
-                when (fault.Code == RaftErrorCode.DeadlineExceeded && !cancellationToken.IsCancellationRequested)
+            catch (RaftException error)
+                when (error.Code == RaftErrorCode.DeadlineExceeded && !cancellationToken.IsCancellationRequested)
             {
                 // Replaying a long log takes longer than a read may wait; only the caller's token limits an open.
                 if (node.Status.ApplyPause is not null || node.Status.LogPause is not null)
@@ -277,10 +277,10 @@ internal static class LoomStoreFactory
                 IndexBytes = PowerOfTwo(options.RecordIndexBytes),
                 BeforeAllocate = options.BeforeAllocateRecords,
             },
-            fault =>
+            error =>
                 log.LogCritical(
                     StoreEvents.RecordStoreFailed,
-                    fault,
+                    error,
                     "The record store has failed; this member serves nothing more. Mend the disk and restart it: it goes on from its last checkpoint and the log."
                 ),
             log

@@ -7,7 +7,7 @@ internal static class ReplicaCalls
 {
     extension(ILoomCluster cluster)
     {
-        public MemberQuestions Questions => ((LoomCluster)cluster).Questions;
+        public MemberRpc Rpc => ((LoomCluster)cluster).Rpc;
     }
 
     public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();

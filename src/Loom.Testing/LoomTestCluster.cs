@@ -50,7 +50,7 @@ public sealed class LoomTestCluster : IAsyncDisposable
     public void Cut(string datacenter) => cluster.Cut(datacenter);
 
     /// <summary>
-    /// Cuts a datacenter off in the middle of its next write. The write leaves, and no answer comes back: its caller gets
+    /// Cuts a datacenter off in the middle of its next write. The write leaves, and no response comes back: its caller gets
     /// the outcome <c>Unknown</c>. The two others apply it, if they are connected. Renewals of leases do not
     /// count, nor do writes that are refused before they leave.
     /// </summary>

@@ -55,7 +55,7 @@ public sealed class AutopilotTests
 
         await UntilAsync(cluster, "all is as before", async () => await RolesAsync(cluster) == before);
         await workload.StopAsync();
-        await Judgement.CheckAsync(cluster, workload);
+        await ScenarioVerdict.CheckAsync(cluster, workload);
     }
 
     private static async Task UntilAsync(LoomCluster cluster, string what, Func<Task<bool>> isSo)

@@ -15,7 +15,7 @@ namespace Loom.Scenarios;
 [NonParallelizable]
 public sealed class CheckpointKillTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Test]
     public async Task Acknowledged_writes_survive_kill_9_in_the_middle_of_a_checkpoint()
@@ -67,11 +67,11 @@ public sealed class CheckpointKillTests
     private static Task KillInsideAsync(LoomProcess node, CheckpointWatch watch, double part) =>
         Task.Run(() =>
         {
-            TimeSpan delay = Patience;
+            TimeSpan delay = Timeout;
             for (int i = 0; i < 2; i++)
             {
                 AwaitBegin(node, watch);
-                TimeSpan took = part * watch.Duration(Patience);
+                TimeSpan took = part * watch.Duration(Timeout);
                 delay = took < delay ? took : delay;
             }
 
@@ -85,5 +85,5 @@ public sealed class CheckpointKillTests
         });
 
     private static void AwaitBegin(LoomProcess node, CheckpointWatch watch) =>
-        Assert.That(watch.AwaitBegin(Patience), Is.True, "no checkpoint is taken\n" + node.Output());
+        Assert.That(watch.AwaitBegin(Timeout), Is.True, "no checkpoint is taken\n" + node.Output());
 }

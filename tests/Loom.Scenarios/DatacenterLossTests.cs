@@ -96,6 +96,6 @@ public sealed class DatacenterLossTests
             );
         }
 
-        await Judgement.CheckAsync(cluster, workload);
+        await ScenarioVerdict.CheckAsync(cluster, workload);
     }
 }

@@ -98,7 +98,7 @@ public sealed class FencingTests
         });
     }
 
-    /// <summary>The scene itself, judged: the same holder, without the fence, does write after its successor.</summary>
+    /// <summary>The scene itself, checked: the same holder, without the fence, does write after its successor.</summary>
     [Test]
     [Category(Tier.Slow)]
     public async Task Without_the_fence_the_same_holder_does_write()

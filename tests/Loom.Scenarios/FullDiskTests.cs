@@ -120,7 +120,7 @@ public sealed class FullDiskTests
             $"{full.Name} is well again {watch.Elapsed.TotalSeconds:F1} s after its disk was freed"
         );
         await load.StopAsync();
-        await JudgeAsync(cluster, load);
+        await CheckAsync(cluster, load);
         Assert.That(load.Refused, Is.Zero, "nobody else was refused anything");
         TestContext.Out.WriteLine(
             $"{load.Acknowledged} puts acknowledged, longest gap {load.LongestGap.TotalSeconds:F1} s"
@@ -202,7 +202,7 @@ public sealed class FullDiskTests
             "alarms stay"
         );
         await load.StopAsync();
-        await JudgeAsync(cluster, load);
+        await CheckAsync(cluster, load);
         Assert.That(cluster.Nodes.Select(node => node.Life), Is.All.EqualTo(1), "nobody was started again");
     }
 
@@ -249,7 +249,7 @@ public sealed class FullDiskTests
             "the alarm stays"
         );
         await load.StopAsync();
-        await JudgeAsync(cluster, load);
+        await CheckAsync(cluster, load);
     }
 
     /// <summary>No other member can lead, and from the third start on this member has no space for its own vote.</summary>
@@ -299,7 +299,7 @@ public sealed class FullDiskTests
             "it does not say that its disk is full"
         );
         disks[0].Free();
-        await JudgeAsync(cluster, load);
+        await CheckAsync(cluster, load);
     }
 
     private Task<LoomCluster> StartOnDisksAsync()
@@ -315,7 +315,7 @@ public sealed class FullDiskTests
     private SmallDisk DiskOf(LoomCluster cluster, LoomProcess node) => disks[cluster.Nodes.ToList().IndexOf(node)];
 
     /// <summary>Every acknowledged put is on every member, and all members have the same state.</summary>
-    private static async Task JudgeAsync(LoomCluster cluster, Load load)
+    private static async Task CheckAsync(LoomCluster cluster, Load load)
     {
         await cluster.WaitUntilServingAsync();
         foreach (LoomProcess node in cluster.Nodes)

@@ -51,7 +51,7 @@ public sealed class GoClientTests
         await RequireAsync(15, string.Join(',', cluster.Nodes.Select(node => node.Endpoint)));
     }
 
-    /// <summary>Members are added, moved, promoted and removed, with the answers and errors that etcd gives.</summary>
+    /// <summary>Members are added, moved, promoted and removed, with the responses and errors that etcd gives.</summary>
     [Test]
     public Task Go_s_calls_for_members_work_unchanged() => RequireOnOwnClusterAsync(6, "members", Loom);
 

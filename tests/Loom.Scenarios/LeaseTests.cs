@@ -65,9 +65,9 @@ public sealed class LeaseTests
             }
 
             await stop.CancelAsync();
-            List<long> answers = await renewing;
+            List<long> responses = await renewing;
             Assert.That(time.Elapsed, Is.GreaterThan(TimeSpan.FromSeconds(8)));
-            Assert.That(answers, Has.Count.GreaterThan(5).And.All.EqualTo(8), cluster.Outputs());
+            Assert.That(responses, Has.Count.GreaterThan(5).And.All.EqualTo(8), cluster.Outputs());
             Assert.That((await cluster.Kv(other).RangeAsync(new RangeRequest { Key = Key })).Count, Is.EqualTo(1));
         });
     }
@@ -148,12 +148,12 @@ public sealed class LeaseTests
     }
 
     /// <summary>
-    /// Twice a second, as a client with more patience than sense; the times to live that were answered. A call that
+    /// Twice a second, as a client with more timeout than sense; the times to live that were answered. A call that
     /// fails says nothing, and is made again.
     /// </summary>
     private static async Task<List<long>> RenewAsync(LoomCluster cluster, LoomProcess node, CancellationToken stop)
     {
-        List<long> answers = [];
+        List<long> responses = [];
         while (!stop.IsCancellationRequested)
         {
             try
@@ -164,7 +164,7 @@ public sealed class LeaseTests
                 await call.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, CancellationToken.None);
                 if (await call.ResponseStream.MoveNext(CancellationToken.None))
                 {
-                    answers.Add(call.ResponseStream.Current.TTL);
+                    responses.Add(call.ResponseStream.Current.TTL);
                 }
             }
             catch (RpcException) { }
@@ -172,7 +172,7 @@ public sealed class LeaseTests
             await Task.Delay(500, CancellationToken.None);
         }
 
-        return answers;
+        return responses;
     }
 
     /// <summary>
@@ -182,17 +182,17 @@ public sealed class LeaseTests
         LoomCluster cluster,
         LoomProcess node,
         Stopwatch time,
-        TimeSpan patience
+        TimeSpan timeout
     )
     {
-        while (time.Elapsed < patience)
+        while (time.Elapsed < timeout)
         {
             try
             {
-                RangeResponse answer = await cluster
+                RangeResponse response = await cluster
                     .Kv(node)
                     .RangeAsync(new RangeRequest { Key = Key }, deadline: DateTime.UtcNow.AddSeconds(5));
-                if (answer.Count == 0)
+                if (response.Count == 0)
                 {
                     return time.Elapsed;
                 }

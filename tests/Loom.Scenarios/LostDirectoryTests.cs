@@ -117,7 +117,7 @@ public sealed class LostDirectoryTests
             Is.GreaterThan(50),
             "too little was written for the round to prove anything\n" + cluster.Outputs()
         );
-        await Judgement.CheckAsync(cluster, workload);
+        await ScenarioVerdict.CheckAsync(cluster, workload);
     }
 
     /// <summary>

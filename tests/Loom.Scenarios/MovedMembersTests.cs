@@ -118,6 +118,6 @@ public sealed class MovedMembersTests
         await WaitUntilShownAsync(cluster);
         await Task.Delay(TimeSpan.FromSeconds(1));
         await workload.StopAsync();
-        await Judgement.CheckAsync(cluster, workload);
+        await ScenarioVerdict.CheckAsync(cluster, workload);
     }
 }

@@ -56,7 +56,7 @@ public sealed class PortableCallsTests
         }
 
         await WriteAsync(cluster, leader);
-        await JudgeAsync(cluster);
+        await CheckAsync(cluster);
     }
 
     [Test]
@@ -79,7 +79,7 @@ public sealed class PortableCallsTests
         cluster.Start(victim);
         await WriteAsync(cluster, victim);
         Assert.That(Directory.Exists(victim.DataDirectory + ".damaged-1"), cluster.Outputs());
-        await JudgeAsync(cluster);
+        await CheckAsync(cluster);
 
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
         string metrics = await http.GetStringAsync(new Uri(victim.Endpoint + "/metrics"));
@@ -111,7 +111,7 @@ public sealed class PortableCallsTests
         }
     }
 
-    private async Task JudgeAsync(LoomCluster cluster)
+    private async Task CheckAsync(LoomCluster cluster)
     {
         RangeRequest all = new() { Key = ByteString.CopyFromUtf8("k"), RangeEnd = ByteString.CopyFromUtf8("l") };
         foreach (LoomProcess node in cluster.Nodes)

@@ -143,7 +143,7 @@ internal sealed class Simulation
             !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, IsSettled)
             && !(
                 HasLostLearner()
-                && cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (2 * Replacement.LearnerPatience), IsSettled)
+                && cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (2 * Replacement.LearnerTimeout), IsSettled)
             )
         )
         {
@@ -366,7 +366,7 @@ internal sealed class Simulation
         List<SimMember> readers = [.. Present().Where(m => m.IsUp && m.MayVote)];
         foreach (SimMember member in readers)
         {
-            // A final read of everything, which the checks below judge like any other.
+            // A final read of everything, which the checks below check like any other.
             ClientOperation read = cluster.History.Add(cluster.Workload.ReadAll(2000 + member.Number, member));
             cluster.Workload.Read(member, read);
             (read.Status, read.Return) = (OperationStatus.Acknowledged, cluster.Scheduler.Now);

@@ -14,7 +14,7 @@ namespace Loom.Store.Tests;
 /// </summary>
 internal sealed class ClosingTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Test]
     public async Task The_records_stay_when_the_applier_does_not_end()
@@ -28,10 +28,10 @@ internal sealed class ClosingTests
         );
         LoomStore store = new(new StoreReplica(node, machine, new LoomOptions()));
         Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()).AsTask();
-        await records.Entered.Task.WaitAsync(Patience);
-        await store.DisposeAsync().AsTask().WaitAsync(Patience);
+        await records.Entered.Task.WaitAsync(Timeout);
+        await store.DisposeAsync().AsTask().WaitAsync(Timeout);
         Assert.That(records.Disposed, Is.False, "the applier is in the middle of an append");
-        Assert.That(async () => await put.WaitAsync(Patience), Throws.InstanceOf<OutcomeUnknownException>());
+        Assert.That(async () => await put.WaitAsync(Timeout), Throws.InstanceOf<OutcomeUnknownException>());
         Assert.That(() => store.Get("a"u8.ToArray()), Throws.InstanceOf<ObjectDisposedException>());
         records.Gate.Set();
         Directory.Delete(directory, recursive: true);
@@ -49,7 +49,7 @@ internal sealed class ClosingTests
             {
                 Name = "solo",
                 DataDirectory = directory,
-                RequestTimeout = Patience,
+                RequestTimeout = Timeout,
             },
             machine
         );
@@ -59,14 +59,14 @@ internal sealed class ClosingTests
         // Less than a second before its end: no mark of the time is under way then, which would hold the end back.
         await Task.Delay(TimeSpan.FromSeconds(1.5));
         Task<Revision> put = store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()).AsTask();
-        await records.Entered.Task.WaitAsync(Patience);
+        await records.Entered.Task.WaitAsync(Timeout);
 
-        // By then the duties wait for the applier's lock, to end the lease. A slower machine only tests less.
+        // By then the tasks wait for the applier's lock, to end the lease. A slower machine only tests less.
         await Task.Delay(TimeSpan.FromSeconds(1.5));
         try
         {
-            await store.DisposeAsync().AsTask().WaitAsync(Patience);
-            Assert.That(async () => await put.WaitAsync(Patience), Throws.InstanceOf<OutcomeUnknownException>());
+            await store.DisposeAsync().AsTask().WaitAsync(Timeout);
+            Assert.That(async () => await put.WaitAsync(Timeout), Throws.InstanceOf<OutcomeUnknownException>());
         }
         finally
         {
@@ -85,12 +85,12 @@ internal sealed class ClosingTests
         LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
         TaskCompletionSource backup = new();
         store.Replica.Backups = new EndsWith(backup.Task);
-        MemberQuestions questions = store.Cluster.Questions;
+        MemberRpc rpc = store.Cluster.Rpc;
 
         Task closing = store.DisposeAsync().AsTask();
-        MemberAnswer events = (await questions.AskAllAsync("loom.events", default, Patience)).Single();
+        MemberResponse events = (await rpc.CallAllAsync("loom.events", default, Timeout)).Single();
         backup.SetResult();
-        await closing.WaitAsync(Patience);
+        await closing.WaitAsync(Timeout);
 
         Assert.That(events.Problem, Does.Contain("does not answer 'loom.events'"));
         Directory.Delete(directory, recursive: true);

@@ -10,7 +10,7 @@ namespace Loom.Store.Tests;
 internal sealed class DisposedStoreTests
 {
     private static readonly byte[] Key = "a"u8.ToArray();
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private static readonly Dictionary<string, Func<ILoomReplica, Task>> Calls = new()
     {
@@ -28,7 +28,7 @@ internal sealed class DisposedStoreTests
         ["hash"] = store => store.Maintenance.HashAsync().AsTask(),
         ["backup"] = store => store.Maintenance.OpenBackupAsync().AsTask(),
         ["transfer"] = store => store.Cluster.TransferLeadershipAsync().AsTask(),
-        ["grant"] = store => store.Leases.GrantAsync(Patience).AsTask(),
+        ["grant"] = store => store.Leases.GrantAsync(Timeout).AsTask(),
         ["renew"] = store => store.Leases.KeepAliveAsync(1).AsTask(),
         ["role"] = store => store.Auth.AddRoleAsync("team").AsTask(),
         ["member"] = store => store.Cluster.RemoveAsync(new MemberId(7)).AsTask(),
@@ -63,7 +63,7 @@ internal sealed class DisposedStoreTests
 
         await store.DisposeAsync();
 
-        await Assert.ThatAsync(() => Task.Delay(Patience, hold.Lost), Throws.InstanceOf<OperationCanceledException>());
+        await Assert.ThatAsync(() => Task.Delay(Timeout, hold.Lost), Throws.InstanceOf<OperationCanceledException>());
         await hold.DisposeAsync();
     }
 
@@ -74,16 +74,16 @@ internal sealed class DisposedStoreTests
         FakeTimeProvider time = new();
         await using Store.Locks.RenewedLease lease = await Store.Locks.RenewedLease.GrantAsync(
             store,
-            Patience,
+            Timeout,
             time,
             default
         );
         await store.DisposeAsync();
 
         // Time for one renewal, and too little for the lease to end by itself.
-        time.Advance(Patience / 2);
+        time.Advance(Timeout / 2);
 
-        await Assert.ThatAsync(() => Task.Delay(Patience, lease.Lost), Throws.InstanceOf<OperationCanceledException>());
+        await Assert.ThatAsync(() => Task.Delay(Timeout, lease.Lost), Throws.InstanceOf<OperationCanceledException>());
         Assert.That(lease.Reason, Does.Contain("disposed of"));
     }
 }

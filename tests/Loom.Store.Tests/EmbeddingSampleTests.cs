@@ -181,7 +181,7 @@ internal sealed class EmbeddingSampleTests
         builder
             .Services.AddLoom(options => options.DataDirectory = directory)
             .AddConfiguration(builder.Configuration, "config/", options =>
-                options.OnFault = fault => Console.Error.WriteLine(fault.Message)
+                options.OnError = fault => Console.Error.WriteLine(fault.Message)
             );
         // end
 

@@ -97,7 +97,7 @@ internal sealed class LoomAuthChangesTests
 
     /// <summary>
     /// Goal: whoever changes users all the time does not keep readers from reading. Method: the clock, which is asked
-    /// at each judgement, changes users each time.
+    /// at each check, changes users each time.
     /// </summary>
     [Test]
     public async Task A_read_ends_though_users_change_at_each_look()
@@ -117,7 +117,7 @@ internal sealed class LoomAuthChangesTests
     }
 
     [Test]
-    public void A_read_older_than_its_judges_is_read_again_and_eight_times_at_most()
+    public void A_read_older_than_its_checks_is_read_again_and_eight_times_at_most()
     {
         CallerAccess access = new CallerAccess(store.Replica).As(LoomIdentity.OfUser("ann"));
         PublishedAuth auth = new(AuthState.Initial, 5);

@@ -139,11 +139,11 @@ internal sealed class LoomAuthTests
             ann.TransactAsync(new Transaction([], [own], [new NestedOperation(new Transaction([], [], [foreign]))]))
         );
         await DeniedAsync(() =>
-            ann.TransactAsync(new Transaction([], [own, new PutOperation(B("w"), B("v")) { PreviousPair = true }], []))
+            ann.TransactAsync(new Transaction([], [own, new PutOperation(B("w"), B("v")) { PreviousValue = true }], []))
         );
         await DeniedAsync(() =>
             ann.TransactAsync(
-                new Transaction([], [own, new DeleteOperation(KeyRange.Single(B("w"))) { PreviousPairs = true }], [])
+                new Transaction([], [own, new DeleteOperation(KeyRange.Single(B("w"))) { PreviousValues = true }], [])
             )
         );
         await DeniedAsync(
@@ -157,7 +157,7 @@ internal sealed class LoomAuthTests
                 ),
             "read-only"
         );
-        await DeniedAsync(() => ann.PutAsync(new PutOperation(B("w"), B("v")) { PreviousPair = true }));
+        await DeniedAsync(() => ann.PutAsync(new PutOperation(B("w"), B("v")) { PreviousValue = true }));
         TransactionResult done = await ann.TransactAsync(
             new Transaction([], [own, new PutOperation(B("w"), B("v"))], [new DeleteOperation(KeyRange.Prefix("a/"))])
         );
@@ -405,11 +405,11 @@ internal sealed class LoomAuthTests
     }
 
     /// <summary>
-    /// The auth revision stands in each command: one that was judged by older users is refused in apply, and judged
+    /// The auth revision stands in each command: one that was checked by older users is refused in apply, and checked
     /// again.
     /// </summary>
     [Test]
-    public async Task A_write_that_meets_a_change_of_users_is_judged_again()
+    public async Task A_write_that_meets_a_change_of_users_is_checked_again()
     {
         ILoomReplica ann = await LoginAsync("ann");
         bool changed = false;
@@ -442,7 +442,7 @@ internal sealed class LoomAuthTests
     }
 
     /// <summary>
-    /// Goal: a read is judged by the users of the state that it reads (A2). Method: a value that may be seen is put and
+    /// Goal: a read is checked by the users of the state that it reads (A2). Method: a value that may be seen is put and
     /// the permission given, then taken away before one that may not is put in its place, again and again, while
     /// readers read as fast as they can: whoever reads by newer or older users than the value's sees the hidden one.
     /// </summary>
@@ -493,7 +493,7 @@ internal sealed class LoomAuthTests
 
     /// <summary>
     /// A member whose state was found wrong serves none of it, but its operator sees that, and writes that it passes on
-    /// are judged where they are applied.
+    /// are checked where they are applied.
     /// </summary>
     [Test]
     public async Task A_member_that_serves_no_read_still_knows_who_may_see_its_status()

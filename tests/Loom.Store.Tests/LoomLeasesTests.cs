@@ -68,7 +68,7 @@ internal sealed class LoomLeasesTests
         Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.LeaseNotFound));
     }
 
-    /// <summary>The leader's duty: it looks four times a second, after two heartbeats.</summary>
+    /// <summary>The leader's task: it looks four times a second, after two heartbeats.</summary>
     [Test]
     public async Task A_lease_that_is_due_ends_by_itself()
     {
@@ -164,9 +164,9 @@ internal sealed class LoomLeasesTests
         for (int burst = 0; burst < 3 * LeaseRenewals.MaxUnderWay; burst++)
         {
             int[] ids = [.. Enumerable.Range(1, 10)];
-            LeaseRenewal[] answers = await Task.WhenAll(ids.Select(id => renewals.RenewAsync(null, id, default)))
+            LeaseRenewal[] responses = await Task.WhenAll(ids.Select(id => renewals.RenewAsync(null, id, default)))
                 .WaitAsync(TimeSpan.FromMinutes(1));
-            Assert.That(answers.Select(answer => answer.TimeToLive.TotalSeconds), Is.EqualTo(ids));
+            Assert.That(responses.Select(response => response.TimeToLive.TotalSeconds), Is.EqualTo(ids));
         }
     }
 
@@ -282,7 +282,7 @@ internal sealed class LoomLeasesTests
         Assert.That((await lost).Lives);
     }
 
-    /// <summary>The retry of a renewal that was applied has lost its answer (P2): it is renewed once more.</summary>
+    /// <summary>The retry of a renewal that was applied has lost its response (P2): it is renewed once more.</summary>
     [Test]
     public async Task A_renewal_whose_answer_was_lost_is_asked_for_again()
     {

@@ -276,7 +276,7 @@ internal sealed class LoomStoreTests
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = true;
-        PutResult put = await store.PutAsync(new PutOperation(A, A) { PreviousPair = true });
+        PutResult put = await store.PutAsync(new PutOperation(A, A) { PreviousValue = true });
         TransactionResult transaction = await store.TransactAsync(t => t.When(Exists("a")).Put(B, B).Get(A));
         DeleteResult delete = await store.DeleteAsync(KeyRange.All);
         using (Assert.EnterMultipleScope())

@@ -48,7 +48,7 @@ internal sealed class LoomWatchTests
         await store.DeleteAsync(KeyRange.Single(A));
         await foreach (
             WatchBatch batch in store.WatchAsync(
-                new WatchQuery(KeyRange.Single(A)) { From = new Revision(2), PreviousPairs = true },
+                new WatchQuery(KeyRange.Single(A)) { From = new Revision(2), PreviousValues = true },
                 limit.Token
             )
         )

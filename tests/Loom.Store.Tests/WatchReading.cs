@@ -1,12 +1,12 @@
 namespace Loom.Store.Tests;
 
-/// <summary>Reading a stream of watches, with an end to the patience.</summary>
+/// <summary>Reading a stream of watches, with an end to the timeout.</summary>
 internal static class WatchReading
 {
     public static async Task<WatchMessage> NextAsync(this LoomWatchStream watches)
     {
-        using CancellationTokenSource patience = new(TimeSpan.FromSeconds(60));
-        while (await watches.WaitToReadAsync(patience.Token))
+        using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(60));
+        while (await watches.WaitToReadAsync(timeout.Token))
         {
             if (watches.TryRead(out WatchMessage? message))
             {

@@ -36,22 +36,22 @@ public sealed class ImmediateNode : IRaftNode
     {
         ArgumentNullException.ThrowIfNull(machine);
         this.machine = machine;
-        Questions = new MemberQuestions(
-            new Answerers(),
+        Rpc = new MemberRpc(
+            new RpcHandlers(),
             () => (Self, Configuration),
-            static (_, _, _) => Task.FromResult(Reply.None("is not connected"))
+            static (_, _, _) => Task.FromResult(RpcResponse.None("is not connected"))
         );
         index = machine.Open(default)?.At.Index ?? 0;
     }
 
     /// <inheritdoc/>
-    public MemberQuestions Questions { get; }
+    public MemberRpc Rpc { get; }
 
     /// <summary>Called before each proposal (true) and barrier (false); what it returns is thrown.</summary>
     public Func<bool, RaftException?>? Fault { get; set; }
 
-    /// <summary>Called after each proposal was applied; what it returns is thrown in place of the answer.</summary>
-    public Func<RaftException?>? LostAnswer { get; set; }
+    /// <summary>Called after each proposal was applied; what it returns is thrown in place of the response.</summary>
+    public Func<RaftException?>? LostResponse { get; set; }
 
     /// <summary>Asked at each write: it is applied when the task has completed. Null: at once.</summary>
     public Func<Task>? Delay { get; set; }
@@ -158,13 +158,13 @@ public sealed class ImmediateNode : IRaftNode
         cancellationToken.ThrowIfCancellationRequested();
         lock (gate)
         {
-            ThrowIfFaulty(write: true);
+            ThrowIfInvalid(write: true);
             index++;
             Reserved += isReserved ? 1 : 0;
             entry[0] = new CommittedEntry(index, 2, lastStamp = Stamp, EntryKind.Command, payload, WantsResult: true);
             machine.ApplyBatch(entry, result);
             applyHash = unchecked((applyHash * 31) + result[0].Hash);
-            if (LostAnswer?.Invoke() is { } lost)
+            if (LostResponse?.Invoke() is { } lost)
             {
                 throw lost;
             }
@@ -181,7 +181,7 @@ public sealed class ImmediateNode : IRaftNode
         cancellationToken.ThrowIfCancellationRequested();
         lock (gate)
         {
-            ThrowIfFaulty(write: false);
+            ThrowIfInvalid(write: false);
             return new ValueTask<long>(index);
         }
     }
@@ -213,7 +213,7 @@ public sealed class ImmediateNode : IRaftNode
     {
         lock (gate)
         {
-            ThrowIfFaulty(write: false);
+            ThrowIfInvalid(write: false);
             IStateSnapshot state = machine.CaptureSnapshot(
                 new StatePosition(index, 2, AppliedSection.Encode(applyHash, lastStamp, new SessionTable()))
             );
@@ -262,7 +262,7 @@ public sealed class ImmediateNode : IRaftNode
 
     private long Stamp => Math.Max(lastStamp, ClusterTime + (index * 1000));
 
-    private void ThrowIfFaulty(bool write)
+    private void ThrowIfInvalid(bool write)
     {
         if (closed)
         {

@@ -88,7 +88,7 @@ internal abstract class ConsolePeer(string root) : IPeer
     public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)
     {
         int[] entries = LoadOnLeaderOnly || spec.Clients < 3 ? [await LeaderAsync(cancellationToken)] : [0, 1, 2];
-        string?[] answers = await Task.WhenAll(
+        string?[] responses = await Task.WhenAll(
             entries.Select(
                 (n, i) =>
                     AskAsync(
@@ -102,9 +102,9 @@ internal abstract class ConsolePeer(string root) : IPeer
         double rate = 0;
         long calls = 0;
         long errors = 0;
-        foreach (string? answer in answers)
+        foreach (string? response in responses)
         {
-            NodeLoad load = JsonSerializer.Deserialize<NodeLoad>(answer!)!;
+            NodeLoad load = JsonSerializer.Deserialize<NodeLoad>(response!)!;
             rate += load.OpsPerSecond;
             calls += load.Calls;
             errors += load.Errors;

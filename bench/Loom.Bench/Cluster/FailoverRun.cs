@@ -113,7 +113,7 @@ internal static class FailoverRun
                         }
                         catch (RpcException)
                         {
-                            // No answer, or an error: not acknowledged, and not counted as lost.
+                            // No response, or an error: not acknowledged, and not counted as lost.
                         }
                     },
                     token

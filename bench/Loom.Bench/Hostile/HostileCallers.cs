@@ -3,7 +3,7 @@ using Loom.Bench.Cluster;
 namespace Loom.Bench.Hostile;
 
 /// <summary>
-/// The callers of one load, in a process of their own. In the one of the client that is measured, their answers would
+/// The callers of one load, in a process of their own. In the one of the client that is measured, their responses would
 /// fill its memory and take its threads: its latency would tell what the callers do to themselves.
 /// </summary>
 internal sealed class HostileCallers : IDisposable

@@ -9,7 +9,7 @@ namespace Loom.Bench.Hostile;
 /// <summary>
 /// Puts of one client, undisturbed and beside each hostile load, on three members. The cases take turns within one run,
 /// so that the machine's moods meet all of them. The goal: p99 below five times the undisturbed one, no member ends,
-/// and none takes more than twice its idle memory and the room for answers.
+/// and none takes more than twice its idle memory and the room for responses.
 /// </summary>
 internal static class HostileRun
 {

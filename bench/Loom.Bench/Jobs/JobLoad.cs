@@ -9,18 +9,18 @@ internal sealed record JobLoad(int Workers, int Backlog, TimeSpan Lead, TimeSpan
 {
     public const int PayloadBytes = 64;
 
-    /// <summary>The longest wait for an answer, or for a backlog to end. The run fails after it.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    /// <summary>The longest wait for a response, or for a backlog to end. The run fails after it.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Asks every 20 ms.</summary>
     public static async Task UntilAsync(string what, Func<Task<bool>> isTrue, CancellationToken token)
     {
-        long end = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
+        long end = Environment.TickCount64 + (long)Timeout.TotalMilliseconds;
         while (!await isTrue())
         {
             if (Environment.TickCount64 > end)
             {
-                throw new TimeoutException($"The bench waited {Patience.TotalSeconds} s for {what}.");
+                throw new TimeoutException($"The bench waited {Timeout.TotalSeconds} s for {what}.");
             }
 
             await Task.Delay(20, token);

@@ -7,7 +7,7 @@ using Loom.Store;
 namespace Loom.Bench.Jobs;
 
 /// <summary>
-/// One process that embeds a member and runs jobs. One line comes in, and one goes out: the answer as JSON, or
+/// One process that embeds a member and runs jobs. One line comes in, and one goes out: the response as JSON, or
 /// <see cref="Failed"/> and the reason.
 /// </summary>
 internal sealed class JobsNode(ILoomReplica store)
@@ -34,9 +34,9 @@ internal sealed class JobsNode(ILoomReplica store)
             {
                 Console.WriteLine(line == "leader" ? node.Leads() : JsonSerializer.Serialize(await node.DoAsync(line)));
             }
-            catch (Exception fault)
+            catch (Exception exception)
             {
-                Console.WriteLine(Failed + fault.ToString().ReplaceLineEndings(" "));
+                Console.WriteLine(Failed + exception.ToString().ReplaceLineEndings(" "));
             }
         }
 

@@ -47,11 +47,11 @@ internal sealed class JobsPeer(string root) : ConsolePeer(root)
 
     public async Task<T> CallAsync<T>(int member, string line, CancellationToken token)
     {
-        // Longer than the member's own patience, whose error says more.
-        string? answer = await AskAsync(member, line).WaitAsync(JobLoad.Patience * 1.5, token);
-        return answer is null || answer.StartsWith(JobsNode.Failed, StringComparison.Ordinal)
-            ? throw new InvalidOperationException($"Member {member + 1}, '{line}': {answer ?? "the process ended"}")
-            : JsonSerializer.Deserialize<T>(answer)!;
+        // Longer than the member's own timeout, whose error says more.
+        string? response = await AskAsync(member, line).WaitAsync(JobLoad.Timeout * 1.5, token);
+        return response is null || response.StartsWith(JobsNode.Failed, StringComparison.Ordinal)
+            ? throw new InvalidOperationException($"Member {member + 1}, '{line}': {response ?? "the process ended"}")
+            : JsonSerializer.Deserialize<T>(response)!;
     }
 
     public Task<T[]> CallAllAsync<T>(int[] members, string line, CancellationToken token) =>

@@ -76,7 +76,7 @@ internal static class JobsReport
     private static string Seconds(TimeSpan? time) =>
         time is { } known
             ? Invariant($"{known.TotalSeconds:0.0}")
-            : Invariant($"more than {JobLoad.Patience.TotalSeconds}");
+            : Invariant($"more than {JobLoad.Timeout.TotalSeconds}");
 
     private static string? VersionOf<T>() => typeof(T).Assembly.GetName().Version?.ToString(3);
 }

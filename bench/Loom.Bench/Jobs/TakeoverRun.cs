@@ -31,7 +31,7 @@ internal static class TakeoverRun
         peer.Node(holder).Kill();
         TimeSpan? first = null;
         TimeSpan? last = null;
-        while (last is null && sinceKill.Elapsed < JobLoad.Patience)
+        while (last is null && sinceKill.Elapsed < JobLoad.Timeout)
         {
             await Task.Delay(20, token);
             int finished = await FinishedAsync();

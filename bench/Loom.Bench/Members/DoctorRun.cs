@@ -16,7 +16,7 @@ internal static class DoctorRun
     /// <param name="Title">Its row.</param>
     /// <param name="Frozen">The member that is frozen; null: none.</param>
     /// <param name="Asked">How many of the members are in <c>--endpoints</c>, from the first on.</param>
-    /// <param name="Expected">What the output must hold: a quick wrong answer does not count.</param>
+    /// <param name="Expected">What the output must hold: a quick wrong response does not count.</param>
     private sealed record Case(string Title, int? Frozen, int Asked, string Expected);
 
     private static readonly Case[] Cases =

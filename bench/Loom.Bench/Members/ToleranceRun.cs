@@ -8,7 +8,7 @@ namespace Loom.Bench.Members;
 
 /// <summary>
 /// Time from the death of the leader's datacenter until <c>loom status</c> says that one more member may be lost, with
-/// the default patience. Then the leader is killed, too, and writes must go on.
+/// the default timeout. Then the leader is killed, too, and writes must go on.
 /// </summary>
 internal static class ToleranceRun
 {

@@ -11,15 +11,15 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.Bench.Micro;
 
 /// <summary>
-/// What measuring the request and pacing the answer add to a put of 256 bytes, beside the tens of microseconds that the
+/// What measuring the request and pacing the response add to a put of 256 bytes, beside the tens of microseconds that the
 /// whole call takes.
 /// </summary>
 public class CallBodiesBenchmarks
 {
     private static readonly byte[] Answer = new byte[40];
 
-    private readonly Body answer = new();
-    private readonly CallBodies bodies = new(RequestRoom.For(new EtcdLimits()), new EtcdLimits());
+    private readonly Body response = new();
+    private readonly CallBodies bodies = new(RequestBudget.For(new EtcdLimits()), new EtcdLimits());
     private byte[] request = null!;
 
     [GlobalSetup]
@@ -72,7 +72,7 @@ public class CallBodiesBenchmarks
         FeatureCollection features = new();
         features.Set<IHttpRequestFeature>(new HttpRequestFeature { Path = "/etcdserverpb.KV/Put" });
         features.Set<IHttpResponseFeature>(new HttpResponseFeature());
-        features.Set<IHttpResponseBodyFeature>(answer);
+        features.Set<IHttpResponseBodyFeature>(response);
         features.Set<IRequestBodyPipeFeature>(new Request(PipeReader.Create(new(request))));
         return new DefaultHttpContext(features);
     }

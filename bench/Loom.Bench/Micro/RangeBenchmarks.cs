@@ -68,7 +68,7 @@ public class RangeBenchmarks
     [Benchmark]
     public int Twenty() => Read(twenty);
 
-    /// <summary>As a client's call reads: with a bound for the answer.</summary>
+    /// <summary>As a client's call reads: with a bound for the response.</summary>
     [Benchmark]
     public int TwentyWithinBound() => Read(twenty with { MaxBytes = 64 << 20 });
 

@@ -65,9 +65,9 @@ internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
 
     protected override byte[] Put(string key, byte[] value) => MySqlWire.Execute(Encoding.ASCII.GetBytes(key), value);
 
-    protected override bool IsWhole(ReadOnlySpan<byte> answer) => MySqlWire.IsWhole(answer);
+    protected override bool IsWhole(ReadOnlySpan<byte> response) => MySqlWire.IsWhole(response);
 
-    protected override string? ErrorOf(ReadOnlySpan<byte> answer) => MySqlWire.ErrorOf(answer);
+    protected override string? ErrorOf(ReadOnlySpan<byte> response) => MySqlWire.ErrorOf(response);
 
     private string[] ServerSettings(int index) =>
         [

@@ -64,12 +64,12 @@ internal static class MySqlWire
         return Packet([ExecuteCommand, .. Int(LastPrepared), .. how, .. Sized(first), .. Sized(second)]);
     }
 
-    public static bool IsWhole(ReadOnlySpan<byte> answer) =>
-        answer.Length >= HeaderSize && answer.Length >= HeaderSize + LengthOf(answer);
+    public static bool IsWhole(ReadOnlySpan<byte> response) =>
+        response.Length >= HeaderSize && response.Length >= HeaderSize + LengthOf(response);
 
     /// <summary>The text of an error follows its mark and two bytes of code.</summary>
-    public static string? ErrorOf(ReadOnlySpan<byte> answer) =>
-        answer[HeaderSize] == Error ? Encoding.Latin1.GetString(answer[(HeaderSize + 3)..]) : null;
+    public static string? ErrorOf(ReadOnlySpan<byte> response) =>
+        response[HeaderSize] == Error ? Encoding.Latin1.GetString(response[(HeaderSize + 3)..]) : null;
 
     /// <summary>The body of one packet; throws if it is an error.</summary>
     private static byte[] Receive(Socket socket)

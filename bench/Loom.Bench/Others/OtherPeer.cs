@@ -63,10 +63,10 @@ internal abstract class OtherPeer(string root, int portsPerNode = 1) : IPeer
     /// <summary>The bytes of a put that is answered when it is as safe as <see cref="Meaning"/> says.</summary>
     protected abstract byte[] Put(string key, byte[] value);
 
-    protected abstract bool IsWhole(ReadOnlySpan<byte> answer);
+    protected abstract bool IsWhole(ReadOnlySpan<byte> response);
 
-    /// <summary>Why a whole answer is a failure, or null. The load counts the error and goes on.</summary>
-    protected virtual string? ErrorOf(ReadOnlySpan<byte> answer) => null;
+    /// <summary>Why a whole response is a failure, or null. The load counts the error and goes on.</summary>
+    protected virtual string? ErrorOf(ReadOnlySpan<byte> response) => null;
 
     protected static string Key(int number) => Encoding.ASCII.GetString(EtcdApiPeer.Key(number).Span);
 
@@ -127,24 +127,24 @@ internal abstract class OtherPeer(string root, int portsPerNode = 1) : IPeer
         }
     }
 
-    /// <summary>Sends and waits for the whole answer.</summary>
+    /// <summary>Sends and waits for the whole response.</summary>
     protected static string Ask(Socket socket, byte[] request, Func<string, bool> isWhole)
     {
         socket.Send(request);
         byte[] buffer = new byte[4096];
-        StringBuilder answer = new();
-        while (!isWhole(answer.ToString()))
+        StringBuilder response = new();
+        while (!isWhole(response.ToString()))
         {
             int read = socket.Receive(buffer);
             if (read == 0)
             {
-                throw new IOException($"the server closed the connection after: {answer}");
+                throw new IOException($"the server closed the connection after: {response}");
             }
 
-            answer.Append(Encoding.Latin1.GetString(buffer, 0, read));
+            response.Append(Encoding.Latin1.GetString(buffer, 0, read));
         }
 
-        return answer.ToString();
+        return response.ToString();
     }
 
     /// <summary>Tries for a minute.</summary>

@@ -75,12 +75,12 @@ internal sealed class PostgresPeer(string root) : OtherPeer(root)
         return [.. Message('B', bind), .. Message('E', "\0\0\0\0\0"u8), .. Message('S', [])];
     }
 
-    protected override bool IsWhole(ReadOnlySpan<byte> answer) =>
-        answer[0] == (byte)'E'
-            ? throw new InvalidOperationException(Encoding.Latin1.GetString(answer))
-            : answer.EndsWith("Z\0\0\0\u0005I"u8);
+    protected override bool IsWhole(ReadOnlySpan<byte> response) =>
+        response[0] == (byte)'E'
+            ? throw new InvalidOperationException(Encoding.Latin1.GetString(response))
+            : response.EndsWith("Z\0\0\0\u0005I"u8);
 
-    private static bool IsReady(string answer) => answer.EndsWith("Z\0\0\0\u0005I", StringComparison.Ordinal);
+    private static bool IsReady(string response) => response.EndsWith("Z\0\0\0\u0005I", StringComparison.Ordinal);
 
     private void Serve(int index, params string[] more)
     {

@@ -40,12 +40,12 @@ internal sealed class RedisPeer(string root) : OtherPeer(root)
             );
         }
 
-        byte[] question = [.. Command("SET", "ready", "yes"), .. Command("WAIT", "2", "1000")];
+        byte[] request = [.. Command("SET", "ready", "yes"), .. Command("WAIT", "2", "1000")];
         await UntilAsync(
             () =>
             {
                 using Socket socket = Connect();
-                return Ask(socket, question, text => text.Count(c => c == '\n') == 2)
+                return Ask(socket, request, text => text.Count(c => c == '\n') == 2)
                     .EndsWith(":2\r\n", StringComparison.Ordinal);
             },
             cancellationToken
@@ -56,10 +56,10 @@ internal sealed class RedisPeer(string root) : OtherPeer(root)
         [.. Command("SET", key, Encoding.Latin1.GetString(value)), .. Command("WAIT", "1", "0")];
 
     /// <summary>+OK, and the number of replicas that have it.</summary>
-    protected override bool IsWhole(ReadOnlySpan<byte> answer) =>
-        answer.StartsWith("+OK\r\n:"u8) ? answer.EndsWith("\r\n"u8)
-        : "+OK\r\n:"u8.StartsWith(answer) ? false
-        : throw new InvalidOperationException(Encoding.Latin1.GetString(answer));
+    protected override bool IsWhole(ReadOnlySpan<byte> response) =>
+        response.StartsWith("+OK\r\n:"u8) ? response.EndsWith("\r\n"u8)
+        : "+OK\r\n:"u8.StartsWith(response) ? false
+        : throw new InvalidOperationException(Encoding.Latin1.GetString(response));
 
     private static byte[] Command(params string[] words) =>
         Encoding.Latin1.GetBytes(

@@ -14,13 +14,13 @@ namespace Loom.Bench.Others;
 internal static partial class SocketClients
 {
     private const short Readable = 1;
-    private const int PatienceMilliseconds = 20_000;
+    private const int TimeoutMilliseconds = 20_000;
 
     /// <param name="sockets">One for each client.</param>
     /// <param name="spec">The load; it has no warm-up.</param>
     /// <param name="request">A call with the key 0, encoded beforehand.</param>
-    /// <param name="isWhole">An answer has come to its end; throws if the load cannot go on.</param>
-    /// <param name="errorOf">Why a whole answer is a failure, or null.</param>
+    /// <param name="isWhole">A response has come to its end; throws if the load cannot go on.</param>
+    /// <param name="errorOf">Why a whole response is a failure, or null.</param>
     public static LoadTotals Run(Socket[] sockets, LoadSpec spec, byte[] request, IsWhole isWhole, ErrorOf errorOf)
     {
         Client[] clients = [.. sockets.Select((socket, i) => new Client(socket, i, [.. request]))];
@@ -35,8 +35,8 @@ internal static partial class SocketClients
         string? lastError = null;
         for (int running = clients.Length; running > 0; )
         {
-            // A single client may as well wait for its answer by reading.
-            if (clients.Length > 1 && Poll(polled, (nuint)polled.Length, PatienceMilliseconds) <= 0)
+            // A single client may as well wait for its response by reading.
+            if (clients.Length > 1 && Poll(polled, (nuint)polled.Length, TimeoutMilliseconds) <= 0)
             {
                 throw new TimeoutException("no answer in 20 s");
             }
@@ -86,9 +86,9 @@ internal static partial class SocketClients
         return new LoadTotals(latency.TotalCount / spec.Seconds, latency, calls, errors, cpu.TotalSeconds);
     }
 
-    public delegate bool IsWhole(ReadOnlySpan<byte> answer);
+    public delegate bool IsWhole(ReadOnlySpan<byte> response);
 
-    public delegate string? ErrorOf(ReadOnlySpan<byte> answer);
+    public delegate string? ErrorOf(ReadOnlySpan<byte> response);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll([In, Out] PollRequest[] files, nuint count, int milliseconds);
@@ -99,7 +99,7 @@ internal static partial class SocketClients
     private sealed class Client(Socket socket, int number, byte[] request)
     {
         private readonly int keyAt = request.AsSpan().IndexOf("key-"u8);
-        private readonly byte[] answer = new byte[1024];
+        private readonly byte[] response = new byte[1024];
         private int filled;
         private long calls;
 
@@ -115,19 +115,19 @@ internal static partial class SocketClients
         public bool Receive(IsWhole isWhole, ErrorOf errorOf, out string? error)
         {
             error = null;
-            int read = socket.Receive(answer.AsSpan(filled));
+            int read = socket.Receive(response.AsSpan(filled));
             if (read == 0)
             {
                 throw new IOException("the server closed the connection");
             }
 
             filled += read;
-            if (!isWhole(answer.AsSpan(0, filled)))
+            if (!isWhole(response.AsSpan(0, filled)))
             {
                 return false;
             }
 
-            error = errorOf(answer.AsSpan(0, filled));
+            error = errorOf(response.AsSpan(0, filled));
             filled = 0;
             return true;
         }

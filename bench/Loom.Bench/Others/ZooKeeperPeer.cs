@@ -67,9 +67,9 @@ internal sealed class ZooKeeperPeer(string root) : OtherPeer(root, portsPerNode:
 
     protected override byte[] Put(string key, byte[] value) => ZooKeeperWire.SetData(key, value);
 
-    protected override bool IsWhole(ReadOnlySpan<byte> answer) => ZooKeeperWire.IsWhole(answer);
+    protected override bool IsWhole(ReadOnlySpan<byte> response) => ZooKeeperWire.IsWhole(response);
 
-    protected override string? ErrorOf(ReadOnlySpan<byte> answer) => ZooKeeperWire.ErrorOf(answer);
+    protected override string? ErrorOf(ReadOnlySpan<byte> response) => ZooKeeperWire.ErrorOf(response);
 
     private string[] Settings(int index) =>
         [
@@ -95,7 +95,7 @@ internal sealed class ZooKeeperPeer(string root) : OtherPeer(root, portsPerNode:
     {
         using Socket socket = Dial(index);
         socket.Send("srvr"u8);
-        using StreamReader answer = new(new NetworkStream(socket));
-        return answer.ReadToEnd().Contains($"Mode: {role}", StringComparison.Ordinal);
+        using StreamReader response = new(new NetworkStream(socket));
+        return response.ReadToEnd().Contains($"Mode: {role}", StringComparison.Ordinal);
     }
 }

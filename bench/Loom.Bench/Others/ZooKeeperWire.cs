@@ -13,7 +13,7 @@ internal static class ZooKeeperWire
     private const int AnyVersion = -1;
     private const int AllPermissions = 31;
 
-    /// <summary>An answer begins with its length, the number of the call and the number of the transaction.</summary>
+    /// <summary>A response begins with its length, the number of the call and the number of the transaction.</summary>
     private const int ErrorAt = 4 + 4 + 8;
 
     /// <summary>A new session has zero as its protocol version, last transaction, id and password.</summary>
@@ -33,13 +33,15 @@ internal static class ZooKeeperWire
     public static byte[] SetData(string key, byte[] value) =>
         Call(SetDataCall, key, [.. Sized(value), .. Int(AnyVersion)]);
 
-    public static bool IsWhole(ReadOnlySpan<byte> answer) =>
-        answer.Length >= 4 && answer.Length >= 4 + BinaryPrimitives.ReadInt32BigEndian(answer);
+    public static bool IsWhole(ReadOnlySpan<byte> response) =>
+        response.Length >= 4 && response.Length >= 4 + BinaryPrimitives.ReadInt32BigEndian(response);
 
-    public static string? ErrorOf(ReadOnlySpan<byte> answer) =>
-        BinaryPrimitives.ReadInt32BigEndian(answer[ErrorAt..]) is int code and not 0 ? $"ZooKeeper error {code}" : null;
+    public static string? ErrorOf(ReadOnlySpan<byte> response) =>
+        BinaryPrimitives.ReadInt32BigEndian(response[ErrorAt..]) is int code and not 0
+            ? $"ZooKeeper error {code}"
+            : null;
 
-    /// <summary>One answer, with its length.</summary>
+    /// <summary>One response, with its length.</summary>
     public static byte[] Receive(Socket socket)
     {
         using NetworkStream stream = new(socket);

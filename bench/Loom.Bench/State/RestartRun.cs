@@ -85,7 +85,7 @@ internal static class RestartRun
         Stopwatch clock = new();
         ChildProcess member = peer.RestartNode(victim, clock.Start);
         byte[] read = GrpcMessage.Frame(new RangeRequest { Key = key });
-        await FirstAnswer.WaitAsync([peer.Endpoints[victim]], "/etcdserverpb.KV/Range", read);
+        await FirstResponse.WaitAsync([peer.Endpoints[victim]], "/etcdserverpb.KV/Range", read);
         double readAfter = clock.Elapsed.TotalSeconds;
         double cpu = member.CpuSeconds();
 
@@ -104,7 +104,7 @@ internal static class RestartRun
         byte[] write = GrpcMessage.Frame(
             new PutRequest { Key = key, Value = ByteString.CopyFrom(new byte[ValueSize]) }
         );
-        await FirstAnswer.WaitAsync(peer.Endpoints, "/etcdserverpb.KV/Put", write);
+        await FirstResponse.WaitAsync(peer.Endpoints, "/etcdserverpb.KV/Put", write);
         return new Trial(readAfter, cpu, clock.Elapsed.TotalSeconds);
     }
 

@@ -123,7 +123,7 @@ internal static partial class SnapshotRun
         return await PutAsync(peer, keys, token);
     }
 
-    /// <summary>Until the member in question answers a linearizable read.</summary>
+    /// <summary>Until the member in request answers a linearizable read.</summary>
     private static async Task WholeAsync(LoomNodePeer peer, CancellationToken token)
     {
         using GrpcChannel channel = EtcdApiPeer.Open(peer.Endpoints[Empty]);

@@ -2,7 +2,7 @@ using Loom.Bench.Cluster;
 
 namespace Loom.Bench.Wire;
 
-/// <summary>Clients whose calls each have one request and one answer.</summary>
+/// <summary>Clients whose calls each have one request and one response.</summary>
 internal sealed class CallWorker(
     Http2Connection[] connections,
     long from,
@@ -30,7 +30,7 @@ internal sealed class CallWorker(
     protected override void TakeEnd(Http2Stream stream, string? error)
     {
         Client client = (Client)stream;
-        if (error is null && client.Answered < requests.LeastAnswer)
+        if (error is null && client.Answered < requests.LeastResponse)
         {
             error = $"an answer of {client.Answered} B does not hold what was asked for";
         }

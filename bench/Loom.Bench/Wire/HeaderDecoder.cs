@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Loom.Bench.Wire;
 
-/// <summary>Reads the headers and trailers of answers (RFC 7541), for the two fields that say how a call went.</summary>
+/// <summary>Reads the headers and trailers of responses (RFC 7541), for the two fields that say how a call went.</summary>
 internal sealed class HeaderDecoder
 {
     private const int EntryOverhead = 32;

@@ -16,13 +16,13 @@ internal sealed class Http2Connection : IDisposable
     /// <summary>What a server may send before we tell it that we took it.</summary>
     private const int ReceiveWindow = 1 << 30;
     private const int DefaultWindow = 65_535;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
     {
         NoDelay = true,
-        ReceiveTimeout = (int)Patience.TotalMilliseconds,
-        SendTimeout = (int)Patience.TotalMilliseconds,
+        ReceiveTimeout = (int)Timeout.TotalMilliseconds,
+        SendTimeout = (int)Timeout.TotalMilliseconds,
     };
     private readonly Dictionary<int, Http2Stream> streams = [];
 
@@ -84,9 +84,9 @@ internal sealed class Http2Connection : IDisposable
     public bool HasInput => socket.Poll(0, SelectMode.SelectRead);
 
     /// <summary>Begins a call.</summary>
-    /// <param name="stream">Takes the answers.</param>
+    /// <param name="stream">Takes the responses.</param>
     /// <param name="path">Service and method.</param>
-    /// <param name="request">The first message with its gRPC prefix; unchanged until the answer.</param>
+    /// <param name="request">The first message with its gRPC prefix; unchanged until the response.</param>
     /// <param name="isLast">No further message follows.</param>
     public void Start(Http2Stream stream, string path, byte[] request, bool isLast)
     {

@@ -74,7 +74,7 @@ internal sealed class RenewalWorker(
 
     private sealed class Renewals : Http2Stream
     {
-        /// <summary>When each request went that has no answer yet.</summary>
+        /// <summary>When each request went that has no response yet.</summary>
         public Queue<long> Sent { get; } = new();
     }
 }

@@ -16,8 +16,8 @@ internal abstract class Requests(LoadSpec spec)
 
     public abstract string Path { get; }
 
-    /// <summary>An answer that is shorter does not hold what was asked for.</summary>
-    public virtual int LeastAnswer => 1;
+    /// <summary>A response that is shorter does not hold what was asked for.</summary>
+    public virtual int LeastResponse => 1;
 
     public static Requests Of(LoadSpec spec) =>
         spec.Operation switch
@@ -31,8 +31,8 @@ internal abstract class Requests(LoadSpec spec)
     /// <summary>The request for a key, in the client's last one where that can be.</summary>
     public abstract byte[] Next(byte[]? last, int key);
 
-    /// <summary>Looks at a whole answer.</summary>
-    public virtual void Note(int key, ReadOnlySpan<byte> answer) { }
+    /// <summary>Looks at a whole response.</summary>
+    public virtual void Note(int key, ReadOnlySpan<byte> result) { }
 
     /// <summary>The key of a client's call: the clients walk through all of them in steps.</summary>
     public static int KeyOf(int client, long call, int keys) =>
@@ -79,7 +79,7 @@ internal abstract class Requests(LoadSpec spec)
 
         public override string Path => "/etcdserverpb.KV/Range";
 
-        public override int LeastAnswer => (isPage ? Math.Min(PageSize, Spec.Keys) : 1) * Spec.ValueSize;
+        public override int LeastResponse => (isPage ? Math.Min(PageSize, Spec.Keys) : 1) * Spec.ValueSize;
 
         public override byte[] Next(byte[]? last, int key)
         {
@@ -131,9 +131,9 @@ internal abstract class Requests(LoadSpec spec)
             );
         }
 
-        public override void Note(int key, ReadOnlySpan<byte> answer)
+        public override void Note(int key, ReadOnlySpan<byte> result)
         {
-            TxnResponse response = TxnResponse.Parser.ParseFrom(answer);
+            TxnResponse response = TxnResponse.Parser.ParseFrom(result);
             long modified =
                 response.Succeeded ? response.Header.Revision
                 : response.Responses[0].ResponseRange.Kvs is [var pair, ..] ? pair.ModRevision

@@ -26,7 +26,7 @@ internal abstract class Worker(Http2Connection[] connections, long from, long un
 
     public string? LastError { get; private set; }
 
-    /// <summary>When the answers came that are being looked at: one look at the clock for all of them.</summary>
+    /// <summary>When the responses came that are being looked at: one look at the clock for all of them.</summary>
     protected long Now => now;
 
     protected bool IsOver => now >= until;

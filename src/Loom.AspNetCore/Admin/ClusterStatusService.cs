@@ -12,7 +12,7 @@ namespace Loom.AspNetCore.Admin;
 /// <summary>
 /// loom.v1.Cluster: what <c>loom status</c> shows and etcd's API has no field for. Local; needs no quorum.
 /// </summary>
-internal sealed class ClusterStatusService(Callers callers, NodeAddresses addresses, PortAnswers port)
+internal sealed class ClusterStatusService(Callers callers, NodeAddresses addresses, PortRpcHandlers port)
     : Cluster.ClusterBase
 {
     public override async Task<ClusterStatusResponse> Status(ClusterStatusRequest request, ServerCallContext context)

@@ -32,7 +32,7 @@ internal sealed class CallMetrics(bool measuresTime)
     /// <summary>The message of a unary call has come in.</summary>
     public void Received(IMessage request) => Interlocked.Add(ref received, request.CalculateSize());
 
-    /// <summary>The answer of a unary call goes out.</summary>
+    /// <summary>The response of a unary call goes out.</summary>
     public void Sent(IMessage response) => Interlocked.Add(ref sent, response.CalculateSize());
 
     public void Write(PrometheusText text)

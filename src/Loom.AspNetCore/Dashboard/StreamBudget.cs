@@ -12,7 +12,7 @@ internal sealed class StreamBudget
     // The user of each stream; null: root, or any caller while there are no users.
     private readonly List<string?> open = [];
 
-    /// <exception cref="PageRefusal">A bound is reached.</exception>
+    /// <exception cref="DashboardRefusal">A bound is reached.</exception>
     public void Take(string? user)
     {
         lock (gate)
@@ -26,7 +26,7 @@ internal sealed class StreamBudget
                 : null;
             if (full is not null)
             {
-                throw new PageRefusal(
+                throw new DashboardRefusal(
                     StatusCodes.Status429TooManyRequests,
                     $"This member serves {full} already. Close one, or open the page of another member."
                 );

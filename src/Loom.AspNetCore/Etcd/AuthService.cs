@@ -215,8 +215,8 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
     private Task<T> CallAsync<T>(
         ServerCallContext context,
         Func<ILoomAuth, ValueTask<Revision>> call,
-        Func<Wire.ResponseHeader, T> answer
-    ) => ReadAsync(context, async auth => answer(headers.At(await call(auth).ConfigureAwait(false))));
+        Func<Wire.ResponseHeader, T> response
+    ) => ReadAsync(context, async auth => response(headers.At(await call(auth).ConfigureAwait(false))));
 
     private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomAuth, Task<T>> call) =>
         call(callers.For(context).Auth);

@@ -8,10 +8,10 @@ namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// What stands between each gRPC method and its client: requests are measured (<see cref="MeasuredRequests"/>), and
-/// answers are paced (<see cref="PacedAnswer"/>). Calls of the JSON gateway reach a method without it: the gateway does
+/// answers are paced (<see cref="PacedResponse"/>). Calls of the JSON gateway reach a method without it: the gateway does
 /// both itself.
 /// </summary>
-internal sealed class CallBodies(RequestRoom room, EtcdLimits limits)
+internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
 {
     private FrozenDictionary<string, MessageShape> shapes = FrozenDictionary<string, MessageShape>.Empty;
 
@@ -48,21 +48,21 @@ internal sealed class CallBodies(RequestRoom room, EtcdLimits limits)
             return next(context);
         }
 
-        MeasuredRequests requests = new(context.Request.BodyReader, shape, room.Of(context), limits.BodyPatience);
+        MeasuredRequests requests = new(context.Request.BodyReader, shape, budget.Of(context), limits.BodyTimeout);
         context.Features.Set<IRequestBodyPipeFeature>(requests);
-        PacedAnswer answer = new(
+        PacedResponse response = new(
             context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),
-            limits.AnswerPatience
+            limits.ResponseTimeout
         );
-        context.Features.Set<IHttpResponseBodyFeature>(answer);
-        return RunAsync(context, next, requests, answer);
+        context.Features.Set<IHttpResponseBodyFeature>(response);
+        return RunAsync(context, next, requests, response);
     }
 
     private static async Task RunAsync(
         HttpContext context,
         RequestDelegate next,
         MeasuredRequests requests,
-        PacedAnswer answer
+        PacedResponse response
     )
     {
         try
@@ -74,9 +74,9 @@ internal sealed class CallBodies(RequestRoom room, EtcdLimits limits)
             requests.End();
         }
 
-        if (!answer.IsSmall)
+        if (!response.IsSmall)
         {
-            await answer.FinishAsync(context.RequestAborted).ConfigureAwait(false);
+            await response.FinishAsync(context.RequestAborted).ConfigureAwait(false);
         }
     }
 }

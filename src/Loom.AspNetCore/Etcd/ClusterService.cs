@@ -13,7 +13,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
 {
     /// <summary>
     /// Open to every caller, as in etcd 3.4: Patroni asks for the members before it logs in. Late etcd 3.5 wants a
-    /// token for this call, so Patroni 3.0 cannot use it as a store. The answer tells only addresses, and the caller
+    /// token for this call, so Patroni 3.0 cannot use it as a store. The response tells only addresses, and the caller
     /// already has one of them.
     /// </summary>
     public override async Task<Wire.MemberListResponse> MemberList(

@@ -59,7 +59,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
         LeaderSeen? seen = await new LockQueue(callers.For(context), request.Name.Memory)
             .FirstAsync(null, CancellationToken.None)
             .ConfigureAwait(false);
-        return Answer(seen ?? throw ClaimError.Unknown(ClaimError.NoLeader));
+        return Response(seen ?? throw ClaimError.Unknown(ClaimError.NoLeader));
     }
 
     /// <summary>Each leader, and each of its values, until the client goes or the node stops.</summary>
@@ -75,7 +75,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
                     .ConfigureAwait(false)
             )
             {
-                await responseStream.WriteAsync(Answer(seen), ending.Token).ConfigureAwait(false);
+                await responseStream.WriteAsync(Response(seen), ending.Token).ConfigureAwait(false);
             }
         });
 
@@ -100,6 +100,6 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
                 Entered: false
             );
 
-    private Wire.LeaderResponse Answer(LeaderSeen seen) =>
+    private Wire.LeaderResponse Response(LeaderSeen seen) =>
         new() { Header = headers.At(seen.Revision), Kv = ResponseTranslation.Pair(seen.Leader) };
 }

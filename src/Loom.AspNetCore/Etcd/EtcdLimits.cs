@@ -36,10 +36,10 @@ internal sealed record EtcdLimits
             Most = MaxRequestBytesLimit,
         };
 
-    /// <summary>Memory for all large answers together, while they are read and sent.</summary>
-    public static RangeOption<long> AnswerMemory { get; } =
+    /// <summary>Memory for all large responses together, while they are read and sent.</summary>
+    public static RangeOption<long> ResponseMemory { get; } =
         new(
-            nameof(AnswerMemoryBytes),
+            nameof(ResponseMemoryBytes),
             256L << 20,
             OptionText.Bytes,
             "memory for all large answers that are read and sent at a moment, in bytes; beyond it they wait for each other"
@@ -52,16 +52,16 @@ internal sealed record EtcdLimits
 
     public int MaxRequestBytes { get; init; } = RequestBytes.Default;
 
-    /// <summary>How long an answer waits for its client to take more of it. etcd waits for ever.</summary>
-    public TimeSpan AnswerPatience { get; init; } = TimeSpan.FromSeconds(60);
+    /// <summary>How long a response waits for its client to take more of it. etcd waits for ever.</summary>
+    public TimeSpan ResponseTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    public long AnswerMemoryBytes { get; init; } = AnswerMemory.Default;
+    public long ResponseMemoryBytes { get; init; } = ResponseMemory.Default;
 
-    /// <summary>How long a large answer waits for its turn.</summary>
-    public TimeSpan TurnPatience { get; init; } = TimeSpan.FromSeconds(5);
+    /// <summary>How long a large response waits for its turn.</summary>
+    public TimeSpan QueueTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long the JSON gateway waits for a request that has begun to arrive.</summary>
-    public TimeSpan BodyPatience { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan BodyTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     public int MaxMessageBytes => MaxRequestBytes + GrpcOverheadBytes;
 

@@ -8,7 +8,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <summary>
 /// Until its cluster has formed a member applies nothing, and the store says so after three election timeouts. A client
 /// with less time would have left by then, and would have to take its write for one whose outcome is unknown. So writes
-/// wait here, and their answer comes while the client still listens.
+/// wait here, and their response comes while the client still listens.
 /// </summary>
 internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout)
 {

@@ -10,7 +10,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <summary>
 /// Makes response headers. Cluster and member never change and the term rarely does, so the status behind them is read
 /// at most every 10 ms, not per call;
-/// the revision is always the answer's own.
+/// the revision is always the response's own.
 /// </summary>
 internal sealed class HeaderSource(ILoomReplica store)
 {
@@ -24,7 +24,7 @@ internal sealed class HeaderSource(ILoomReplica store)
     public bool IsLeaderLost => Current().NoQuorum;
 
     /// <summary>
-    /// etcd's clients may send <c>hasleader: true</c>: better an error at once than an answer from a member that knows
+    /// etcd's clients may send <c>hasleader: true</c>: better an error at once than a response from a member that knows
     /// no leader.
     /// </summary>
     public static bool AsksForLeader(ServerCallContext context) =>

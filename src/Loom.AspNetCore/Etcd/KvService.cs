@@ -11,13 +11,13 @@ namespace Loom.AspNetCore.Etcd;
 /// The calls get no token: cancelling would stop only the waiting, the store bounds that itself (5 s + 2 election
 /// timeouts), and gRPC answers a passed deadline.
 /// </summary>
-internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimits limits, AnswerRoom answers)
+internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimits limits, ResponseBudget responses)
     : Wire.KV.KVBase
 {
     public override async Task<Wire.RangeResponse> Range(Wire.RangeRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);
-        RangeQuery query = RequestTranslation.Range(request, AnswerRoom.SmallBytes);
+        RangeQuery query = RequestTranslation.Range(request, ResponseBudget.SmallBytes);
         RangeResult result;
         try
         {
@@ -26,7 +26,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
                 )
                 .ConfigureAwait(false);
         }
-        catch (AnswerTooLargeException large)
+        catch (ResponseTooLargeException large)
         {
             result = await ReadLargeAsync(store, query, large.Bytes, context).ConfigureAwait(false);
         }
@@ -53,7 +53,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ILoomReplica store = callers.For(context);
         DeleteOperation delete = RequestTranslation.Delete(request);
         RequireSize(request);
-        DeleteResult result = delete is { PreviousPairs: true, Range.IsSingle: false }
+        DeleteResult result = delete is { PreviousValues: true, Range.IsSingle: false }
             ? await DeleteAsync(store, delete, context).ConfigureAwait(false)
             : await store.DeleteAsync(delete, CancellationToken.None).ConfigureAwait(false);
         return ResponseTranslation.Delete(request, result, headers.At(result.Revision));
@@ -62,7 +62,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     public override async Task<Wire.TxnResponse> Txn(Wire.TxnRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);
-        Transaction transaction = RequestTranslation.Txn(request, limits.MaxTxnOperations, AnswerRoom.SmallBytes);
+        Transaction transaction = RequestTranslation.Txn(request, limits.MaxTxnOperations, ResponseBudget.SmallBytes);
         RequireSize(request);
         TransactionResult result;
         try
@@ -73,7 +73,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
                 )
                 .ConfigureAwait(false);
         }
-        catch (AnswerTooLargeException large)
+        catch (ResponseTooLargeException large)
         {
             result = await TransactLargeAsync(store, transaction, large.Bytes, context).ConfigureAwait(false);
         }
@@ -99,13 +99,13 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         try
         {
             return await store
-                .DeleteAsync(delete with { MaxBytes = AnswerRoom.SmallBytes }, CancellationToken.None)
+                .DeleteAsync(delete with { MaxBytes = ResponseBudget.SmallBytes }, CancellationToken.None)
                 .ConfigureAwait(false);
         }
-        catch (AnswerTooLargeException large)
+        catch (ResponseTooLargeException large)
         {
             // It was not proposed.
-            return await answers
+            return await responses
                 .WriteAsync(context, large.Bytes, bytes =>
                     store.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
                 )
@@ -120,7 +120,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         long large,
         ServerCallContext context
     ) =>
-        answers.ReadAsync(context, large, bytes =>
+        responses.ReadAsync(context, large, bytes =>
             store.RangeAsync(query with { MaxBytes = bytes }, ReadConsistency.Local, CancellationToken.None)
         );
 
@@ -135,8 +135,8 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ValueTask<TransactionResult> RunAsync(long bytes) =>
             store.TransactAsync(transaction with { MaxBytes = bytes }, ReadConsistency.Local, CancellationToken.None);
         return transaction.IsReadOnly
-            ? answers.ReadAsync(context, large, RunAsync)
-            : answers.WriteAsync(context, large, RunAsync);
+            ? responses.ReadAsync(context, large, RunAsync)
+            : responses.WriteAsync(context, large, RunAsync);
     }
 
     private void RequireSize(IMessage request)

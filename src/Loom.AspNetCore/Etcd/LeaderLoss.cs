@@ -17,7 +17,7 @@ internal sealed class LeaderLoss : IDisposable
     public LeaderLoss(HeaderSource headers)
     {
         this.headers = headers;
-        timer = new Timer(_ => Look());
+        timer = new Timer(_ => Tick());
     }
 
     /// <summary>
@@ -36,7 +36,7 @@ internal sealed class LeaderLoss : IDisposable
 
     public void Dispose() => timer.Dispose();
 
-    private void Look()
+    private void Tick()
     {
         if (!headers.IsLeaderLost)
         {

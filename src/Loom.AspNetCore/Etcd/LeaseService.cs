@@ -16,7 +16,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     /// <summary>More than the store grants, and not more than a span of time holds.</summary>
     private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
 
-    /// <summary>Renewals of one stream that are under way; who sends more waits until an answer has gone out.</summary>
+    /// <summary>Renewals of one stream that are under way; who sends more waits until a response has gone out.</summary>
     private const int MaxPipelined = 1024;
 
     private static readonly WriteOptions Unflushed = new(WriteFlags.BufferHint);
@@ -56,7 +56,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     /// <summary>
-    /// One answer per request, in their order; many may be under way at a time. A half-close ends the stream once all
+    /// One response per request, in their order; many may be under way at a time. A half-close ends the stream once all
     /// are answered (unlike a watch's). A renewal that fails ends it with the error, as etcd's does:
     /// the client then looks for another member, and its leases live on until they are due.
     /// </summary>
@@ -116,13 +116,13 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         CancellationTokenSource ending
     )
     {
-        Channel<Task<LeaseRenewal>> answers = Channel.CreateBounded<Task<LeaseRenewal>>(
+        Channel<Task<LeaseRenewal>> results = Channel.CreateBounded<Task<LeaseRenewal>>(
             new BoundedChannelOptions(MaxPipelined) { SingleReader = true, SingleWriter = true }
         );
-        Task reading = ReadAsync(store, requests, answers.Writer, ending.Token);
+        Task reading = ReadAsync(store, requests, results.Writer, ending.Token);
         try
         {
-            await SendAsync(answers.Reader, responses, body, ending.Token).ConfigureAwait(false);
+            await SendAsync(results.Reader, responses, body, ending.Token).ConfigureAwait(false);
             ending.Token.ThrowIfCancellationRequested();
         }
         finally
@@ -137,24 +137,24 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     /// answer that is not there yet.
     /// </summary>
     private async Task SendAsync(
-        ChannelReader<Task<LeaseRenewal>> answers,
+        ChannelReader<Task<LeaseRenewal>> results,
         IServerStreamWriter<Wire.LeaseKeepAliveResponse> responses,
         PipeWriter body,
         CancellationToken ending
     )
     {
         responses.WriteOptions = Unflushed;
-        while (await answers.WaitToReadAsync(ending).ConfigureAwait(false))
+        while (await results.WaitToReadAsync(ending).ConfigureAwait(false))
         {
             bool isHeldBack = false;
-            while (answers.TryRead(out Task<LeaseRenewal>? answer))
+            while (results.TryRead(out Task<LeaseRenewal>? result))
             {
-                if (isHeldBack && !answer.IsCompleted)
+                if (isHeldBack && !result.IsCompleted)
                 {
                     await body.FlushAsync(ending).ConfigureAwait(false);
                 }
 
-                LeaseRenewal lease = await answer.WaitAsync(ending).ConfigureAwait(false);
+                LeaseRenewal lease = await result.WaitAsync(ending).ConfigureAwait(false);
 
                 // Of a lease that is gone the field is absent, in JSON too: clients take anything else there for a
                 // lease that lives.
@@ -173,12 +173,12 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     }
 
     /// <summary>
-    /// Asks for each renewal as its request comes; never throws: what is wrong goes to the reader of the answers.
+    /// Asks for each renewal as its request comes; never throws: what is wrong goes to the reader of the responses.
     /// </summary>
     private static async Task ReadAsync(
         ILoomReplica store,
         IAsyncStreamReader<Wire.LeaseKeepAliveRequest> requests,
-        ChannelWriter<Task<LeaseRenewal>> answers,
+        ChannelWriter<Task<LeaseRenewal>> results,
         CancellationToken cancellationToken
     )
     {
@@ -188,20 +188,20 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
             {
                 // Not with the stream's token: the renewal is on its way, and each such wait would cost more than the
                 // rest of it.
-                Task<LeaseRenewal> answer = store
+                Task<LeaseRenewal> result = store
                     .Leases.KeepAliveAsync(requests.Current.ID, CancellationToken.None)
                     .AsTask();
-                await answers.WriteAsync(answer, cancellationToken).ConfigureAwait(false);
+                await results.WriteAsync(result, cancellationToken).ConfigureAwait(false);
             }
 
-            answers.Complete();
+            results.Complete();
         }
         // A client that goes, a connection that breaks, a stream that this side ends: each is the end of the stream.
 #pragma warning disable CA1031
         catch (Exception exception)
 #pragma warning restore CA1031
         {
-            answers.TryComplete(exception is OperationCanceledException ? null : exception);
+            results.TryComplete(exception is OperationCanceledException ? null : exception);
         }
     }
 }

@@ -84,7 +84,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     }
 
     /// <summary>
-    /// Nothing is to be done: space that compaction freed is given back as the node runs. etcd's answer has no header
+    /// Nothing is to be done: space that compaction freed is given back as the node runs. etcd's response has no header
     /// either.
     /// </summary>
     public override async Task<Wire.DefragmentResponse> Defragment(
@@ -105,7 +105,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         );
 
     /// <summary>
-    /// Asks through the quorum as etcd does, so that what was raised before the call is in the answer.
+    /// Asks through the quorum as etcd does, so that what was raised before the call is in the response.
     /// </summary>
     public override async Task<Wire.AlarmResponse> Alarm(Wire.AlarmRequest request, ServerCallContext context)
     {
@@ -195,24 +195,24 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         CancellationToken cancellationToken
     )
     {
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(limits.AnswerPatience);
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(limits.ResponseTimeout);
         try
         {
-            await stream.WriteAsync(message, patience.Token).ConfigureAwait(false);
+            await stream.WriteAsync(message, timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new RpcException(
                 new Status(
                     StatusCode.DeadlineExceeded,
-                    $"the snapshot was not read on for {limits.AnswerPatience.TotalSeconds} s"
+                    $"the snapshot was not read on for {limits.ResponseTimeout.TotalSeconds} s"
                 )
             );
         }
     }
 
-    /// <summary>Only the leader hands over, as etcd's; its answer has no header.</summary>
+    /// <summary>Only the leader hands over, as etcd's; its response has no header.</summary>
     public override async Task<Wire.MoveLeaderResponse> MoveLeader(
         Wire.MoveLeaderRequest request,
         ServerCallContext context

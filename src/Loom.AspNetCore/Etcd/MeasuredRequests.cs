@@ -10,15 +10,15 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// The requests of one gRPC call on their way to gRPC's reader. A large one takes room (<see cref="RequestRoom"/>) as
+/// The requests of one gRPC call on their way to gRPC's reader. A large one takes room (<see cref="RequestBudget"/>) as
 /// it arrives, and its fields are counted when it is whole, before the parser sees it. The room is free again when the
 /// request has been read.
 /// </summary>
 /// <remarks>
-/// A large request that has begun must go on: each step of room has <paramref name="patience"/> to be followed by the
+/// A large request that has begun must go on: each step of room has <paramref name="timeout"/> to be followed by the
 /// next one. Otherwise a client that sends a byte now and then would hold the room for ever.
 /// </remarks>
-internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, RequestRoom room, TimeSpan patience)
+internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, RequestBudget budget, TimeSpan timeout)
     : PipeReader,
         IRequestBodyPipeFeature
 {
@@ -85,7 +85,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         lock (gate)
         {
             hasEnded = true;
-            room.Give(ref held);
+            budget.Give(ref held);
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
                 throw new RpcException(
                     new Status(
                         StatusCode.DeadlineExceeded,
-                        $"the rest of the request did not arrive within {patience.TotalSeconds} s"
+                        $"the rest of the request did not arrive within {timeout.TotalSeconds} s"
                     )
                 );
             }
@@ -131,7 +131,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
             );
         }
 
-        if (read.Buffer.First.Length > RequestRoom.SmallBytes || !read.Buffer.IsSingleSegment)
+        if (read.Buffer.First.Length > RequestBudget.SmallBytes || !read.Buffer.IsSingleSegment)
         {
             MeasureLarge(read);
         }
@@ -142,7 +142,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     private void MeasureLarge(in ReadResult read)
     {
         ReadOnlySequence<byte> buffer = read.Buffer;
-        if (buffer.Length <= RequestRoom.SmallBytes)
+        if (buffer.Length <= RequestBudget.SmallBytes)
         {
             return;
         }
@@ -152,7 +152,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[1..]);
         if (buffer.Length - HeaderBytes >= length)
         {
-            Require(length, shape.CountFields(buffer.Slice(HeaderBytes, length), room.MaxParts));
+            Require(length, shape.CountFields(buffer.Slice(HeaderBytes, length), budget.MaxParts));
         }
         else if (!read.IsCompleted)
         {
@@ -166,7 +166,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         {
             lock (gate)
             {
-                room.Give(ref held);
+                budget.Give(ref held);
             }
         }
     }
@@ -174,7 +174,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     private void Require(long bytes, int fields)
     {
         long before = held;
-        if (fields > room.MaxParts)
+        if (fields > budget.MaxParts)
         {
             Give();
 
@@ -184,7 +184,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
                 : new RpcException(
                     new Status(
                         StatusCode.ResourceExhausted,
-                        $"grpc: received message larger than max (more than {room.MaxParts} fields)"
+                        $"grpc: received message larger than max (more than {budget.MaxParts} fields)"
                     )
                 );
         }
@@ -197,7 +197,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
 
         if (held > before)
         {
-            until = Environment.TickCount64 + (long)patience.TotalMilliseconds;
+            until = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         }
     }
 
@@ -205,7 +205,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     {
         lock (gate)
         {
-            return hasEnded || room.TryGrow(ref held, bytes, fields);
+            return hasEnded || budget.TryGrow(ref held, bytes, fields);
         }
     }
 }

@@ -31,7 +31,7 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
             return true;
         });
 
-    /// <summary>As above, for a call that waits long for its one answer.</summary>
+    /// <summary>As above, for a call that waits long for its one response.</summary>
     public async Task<T> RunAsync<T>(ServerCallContext context, Func<CancellationTokenSource, Task<T>> call)
     {
         Interlocked.Increment(ref count);

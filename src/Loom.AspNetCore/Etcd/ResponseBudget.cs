@@ -1,94 +1,202 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Store;
+
 namespace Loom.AspNetCore.Etcd;
 
+/// <summary>How often a response is in memory while it leaves, where that is not the usual.</summary>
+internal sealed record ResponseCopies(int Number);
+
 /// <summary>
-/// Memory that responses share while they are read and sent. No connection holds more than its share of it. A response
-/// that is larger than a share counts as one share. Responses wait first come, first served, but one that waits for its
-/// own connection holds up no other.
+/// The memory for responses that are read or on their way to a client. Small answers take nothing of it and never wait. A
+/// larger one waits for its turn, and is refused when that takes too long. It gives its part back when the client has
+/// the response, or has gone. A quarter of the memory is for responses of a few values, so they never wait for long ranges.
 /// </summary>
-/// <param name="bytes">For all responses together.</param>
-/// <param name="share">For those of one connection; less than <paramref name="bytes"/>.</param>
-internal sealed class ResponseBudget(long bytes, long share)
+/// <param name="bytes">For all large responses together.</param>
+/// <param name="timeout">How long one waits for its turn.</param>
+/// <param name="collect">Lets the garbage collector return what answers held that have left. Null: a collection in the
+/// background.</param>
+[SuppressMessage(
+    "Design",
+    "CA1001",
+    Justification = "Nothing asks the semaphore for a wait handle, so it holds nothing. Calls that are aborted while the node stops still give their turn back."
+)]
+internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? collect = null)
 {
-    private const int MostWaiting = 4096;
+    /// <summary>A response that holds no more than this is small.</summary>
+    public const int SmallBytes = 64 << 10;
 
-    private readonly Lock gate = new();
-    private readonly LinkedList<Lease> waiting = [];
-    private readonly ConnectionBytes taken = new();
+    /// <summary>From this size on a read has a thread of its own, because all calls share the pool's threads.</summary>
+    private const int LongReadBytes = 1 << 20;
 
-    public long Taken => taken.Total;
+    /// <summary>A response is there twice while it leaves: as pairs, and as bytes for the connection.</summary>
+    private const int Copies = 2;
 
     /// <summary>
-    /// Asks for memory, which is granted at once or later. The caller disposes of the lease in both cases.
-    /// Null: too many responses wait already.
+    /// The collector has no reason of its own to hurry: it lets as much garbage come together as lived when it last
+    /// looked, and that may have been the largest response. So it is asked whenever answers have left that held half of
+    /// the room. To serve those takes seconds of a core, and to collect them a tenth of that.
     /// </summary>
-    public Lease? Request(string connection, long needed)
-    {
-        lock (gate)
-        {
-            if (waiting.Count >= MostWaiting)
-            {
-                return null;
-            }
+    private readonly long mostGarbage = bytes / 2;
 
-            Lease lease = new(this, connection, Math.Min(needed, share));
-            waiting.AddLast(lease);
-            Admit();
-            return lease;
+    private readonly SemaphoreSlim readers = new(Math.Max(2, Environment.ProcessorCount));
+    private readonly Lock gate = new();
+    private readonly ResponseMemory values = new(bytes / 4, share: bytes / 8);
+
+    // Two shares do not fit, so at most one response at a time is larger than what it is counted as.
+    private readonly ResponseMemory ranges = new(bytes - (bytes / 4), share: bytes / 2);
+    private long garbage;
+
+    public long Taken => values.Taken + ranges.Taken;
+
+    /// <summary>Reads a response that is not small.</summary>
+    /// <param name="context">Its call.</param>
+    /// <param name="needed">What it holds in memory, about.</param>
+    /// <param name="read">Reads it, if it holds no more than so many bytes: what is written meanwhile may make it
+    /// larger.</param>
+    public Task<T> ReadAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> read) =>
+        HoldAsync(context, needed, bytes => ReadInTurnAsync(bytes, read, context.CancellationToken));
+
+    /// <summary>
+    /// The same of a write that answers so. It waits for other members, for seconds where there is no quorum, so it
+    /// takes no reader's turn.
+    /// </summary>
+    public Task<T> WriteAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> write) =>
+        HoldAsync(context, needed, bytes => write(bytes).AsTask());
+
+    /// <summary>For a response that is in memory already, and so must not wait. False: there is no room now.</summary>
+    public bool TryHold(HttpResponse response, long needed)
+    {
+        if (needed <= SmallBytes)
+        {
+            return true;
+        }
+
+        ResponseMemory.Lease? lease = Request(response.HttpContext, Copies * needed);
+        if (lease is not { Granted.Task.IsCompleted: true })
+        {
+            lease?.Dispose();
+            return false;
+        }
+
+        HoldUntilSent(response, lease, Copies * needed);
+        return true;
+    }
+
+    /// <summary>By default the largest value is among the responses that take no more than a 64th.</summary>
+    private ResponseMemory.Lease? Request(HttpContext call, long needed) =>
+        (needed <= bytes / 64 ? values : ranges).Request(call.Connection.Id ?? "", needed);
+
+    private void HoldUntilSent(HttpResponse response, ResponseMemory.Lease lease, long held) =>
+        response.OnCompleted(() =>
+        {
+            lease.Dispose();
+            CollectAfter(held);
+            return Task.CompletedTask;
+        });
+
+    private async Task<T> HoldAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> make)
+    {
+        HttpContext call = context.GetHttpContext();
+        int copies = call.Features.Get<ResponseCopies>()?.Number ?? Copies;
+        while (true)
+        {
+            ResponseMemory.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);
+            try
+            {
+                await WaitAsync(lease, copies * needed, context.CancellationToken).ConfigureAwait(false);
+                T result = await make(needed).ConfigureAwait(false);
+                HoldUntilSent(call.Response, lease, copies * needed);
+                lease = null;
+                return result;
+            }
+            catch (ResponseTooLargeException larger)
+            {
+                needed = Math.Max(larger.Bytes, 2 * needed);
+            }
+            finally
+            {
+                lease?.Dispose();
+            }
         }
     }
 
-    private void Release(Lease lease)
+    private async Task<T> ReadInTurnAsync<T>(
+        long needed,
+        Func<long, ValueTask<T>> read,
+        CancellationToken cancellationToken
+    )
     {
-        lock (gate)
+        if (!await readers.WaitAsync(timeout, cancellationToken).ConfigureAwait(false))
         {
-            if (!waiting.Remove(lease))
-            {
-                taken.Add(lease.Connection, -lease.Bytes);
-            }
+            throw Full(needed);
+        }
 
-            Admit();
+        try
+        {
+            return needed < LongReadBytes
+                ? await read(needed).ConfigureAwait(false)
+                : await Task
+                    .Factory.StartNew(
+                        () => read(needed).AsTask(),
+                        CancellationToken.None,
+                        TaskCreationOptions.LongRunning,
+                        TaskScheduler.Default
+                    )
+                    .Unwrap()
+                    .ConfigureAwait(false);
+        }
+        finally
+        {
+            readers.Release();
         }
     }
 
-    private void Admit()
+    private async Task WaitAsync(ResponseMemory.Lease lease, long needed, CancellationToken cancellationToken)
     {
-        for (LinkedListNode<Lease>? node = waiting.First, next; node is not null; node = next)
+        try
         {
-            next = node.Next;
-            Lease lease = node.Value;
-            if (taken.Of(lease.Connection) + lease.Bytes > share)
-            {
-                continue;
-            }
+            await lease.Granted.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw Full(needed);
+        }
+    }
 
-            if (taken.Total + lease.Bytes > bytes)
+    private void CollectAfter(long left)
+    {
+        lock (gate)
+        {
+            garbage += left;
+            if (garbage < mostGarbage)
             {
                 return;
             }
 
-            waiting.Remove(node);
-            taken.Add(lease.Connection, lease.Bytes);
-            lease.Granted.SetResult();
+            garbage = 0;
         }
-    }
 
-    /// <summary>What one response holds, or waits for.</summary>
-    internal sealed class Lease(ResponseBudget budget, string connection, long bytes) : IDisposable
-    {
-        private int isReleased;
-
-        public string Connection => connection;
-
-        public long Bytes => bytes;
-
-        public TaskCompletionSource Granted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public void Dispose()
+        if (collect is null)
         {
-            if (Interlocked.Exchange(ref isReleased, 1) == 0)
-            {
-                budget.Release(this);
-            }
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        }
+        else
+        {
+            collect();
         }
     }
+
+    private RpcException Full(long needed) =>
+        EtcdError.From(
+            new LoomException(
+                LoomErrorCode.Overloaded,
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"the answer needs {needed:N0} bytes of memory, and other large answers take the {bytes:N0} that there are for them. Nothing was read. Read it in pages, with a limit, try again, or raise --answer-memory-bytes."
+                )
+            )
+        );
 }

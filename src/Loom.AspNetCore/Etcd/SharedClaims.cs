@@ -4,7 +4,7 @@ namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// Calls under way on this node that wait with one claim. They have one name and one lease of the client's, as when it
-/// asks again after an answer was lost.
+/// asks again after a response was lost.
 /// The last of them takes the claim back, if none of them has won and one of them put it there. A call that gives up
 /// alone must not take what another one waits for, or has.
 /// </summary>

@@ -17,7 +17,7 @@ namespace Loom.AspNetCore.Etcd;
 /// own, and for an event of a few bytes that costs more than the rest of its way.
 /// One caller at a time.
 /// </remarks>
-/// <param name="responses">gRPC's writer: begins the answer, and flushes each response.</param>
+/// <param name="responses">gRPC's writer: begins the response, and flushes each response.</param>
 /// <param name="body">Where it writes to.</param>
 internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> responses, PipeWriter body)
 {
@@ -33,7 +33,7 @@ internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> res
 
     /// <summary>
     /// Writes, and lets everything go that was written before. The first response of a stream goes this way: it begins
-    /// the answer.
+    /// the response.
     /// </summary>
     public Task WriteAsync(Wire.WatchResponse response, CancellationToken cancellationToken)
     {

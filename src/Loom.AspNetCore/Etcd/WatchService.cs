@@ -33,7 +33,7 @@ internal sealed class WatchService(
         });
 
     /// <summary>
-    /// A token that another member gave just now is known here before the first watch is judged. One that is wrong is
+    /// A token that another member gave just now is known here before the first watch is checked. One that is wrong is
     /// told each watch, as in etcd, and does not end the stream.
     /// </summary>
     private static async Task SettleAsync(ILoomReplica caller, CancellationToken cancellationToken)

@@ -112,7 +112,7 @@ internal sealed class WatchSession(
             while (await requests.MoveNext(ending).ConfigureAwait(false))
             {
                 Wire.WatchRequest request = requests.Current;
-                await TakeTurnAsync(() => AnswerAsync(request, writing), ending).ConfigureAwait(false);
+                await TakeTurnAsync(() => RespondAsync(request, writing), ending).ConfigureAwait(false);
             }
         }
         catch (IOException)
@@ -121,7 +121,7 @@ internal sealed class WatchSession(
         }
     }
 
-    private Task AnswerAsync(Wire.WatchRequest request, CancellationToken writing)
+    private Task RespondAsync(Wire.WatchRequest request, CancellationToken writing)
     {
         switch (request.RequestUnionCase)
         {
@@ -156,7 +156,7 @@ internal sealed class WatchSession(
             // Before anything else is said of the request, and before it takes an id.
             watches.RequirePermission(WatchTranslation.Query(request).Range);
         }
-        catch (LoomException fault) when (EtcdError.DenialOf(fault) is { } reason)
+        catch (LoomException exception) when (EtcdError.DenialOf(exception) is { } reason)
         {
             return RefuseAsync(reason, writing);
         }
@@ -191,10 +191,10 @@ internal sealed class WatchSession(
         {
             revision = watches.Add(id, WatchTranslation.Query(request));
         }
-        catch (LoomException fault)
-            when (fault.Code == LoomErrorCode.InvalidRequest || EtcdError.DenialOf(fault) is not null)
+        catch (LoomException exception)
+            when (exception.Code == LoomErrorCode.InvalidRequest || EtcdError.DenialOf(exception) is not null)
         {
-            return RefuseAsync(EtcdError.DenialOf(fault) ?? fault.Message, writing);
+            return RefuseAsync(EtcdError.DenialOf(exception) ?? exception.Message, writing);
         }
 
         if (request.Fragment)

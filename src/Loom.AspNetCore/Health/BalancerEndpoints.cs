@@ -14,11 +14,11 @@ internal static class BalancerEndpoints
     {
         HealthEndpoints.Map(routes, "/lb/read", context => ReadAsync(context, probe));
         HealthEndpoints.Map(routes, "/lb/write", async context =>
-            await AnswerAsync(context, await probe.WritesAsync(context.RequestAborted).ConfigureAwait(false))
+            await RespondAsync(context, await probe.WritesAsync(context.RequestAborted).ConfigureAwait(false))
                 .ConfigureAwait(false)
         );
         HealthEndpoints.Map(routes, "/lb/leader", async context =>
-            await AnswerAsync(context, await probe.LeadsAsync(context.RequestAborted).ConfigureAwait(false))
+            await RespondAsync(context, await probe.LeadsAsync(context.RequestAborted).ConfigureAwait(false))
                 .ConfigureAwait(false)
         );
     }
@@ -35,15 +35,15 @@ internal static class BalancerEndpoints
             return;
         }
 
-        await AnswerAsync(context, await probe.ReadsAsync(age.Value, context.RequestAborted).ConfigureAwait(false))
+        await RespondAsync(context, await probe.ReadsAsync(age.Value, context.RequestAborted).ConfigureAwait(false))
             .ConfigureAwait(false);
     }
 
-    private static Task AnswerAsync(HttpContext context, BalancerAnswer answer) =>
+    private static Task RespondAsync(HttpContext context, BalancerResponse response) =>
         HealthEndpoints.WriteAsync(
             context,
-            answer.IsWell ? 200 : 503,
+            response.IsWell ? 200 : 503,
             "text/plain; charset=utf-8",
-            $"{(answer.IsWell ? "ok" : "no")}: {answer.Reason.ReplaceLineEndings(" ")}\n"
+            $"{(response.IsWell ? "ok" : "no")}: {response.Reason.ReplaceLineEndings(" ")}\n"
         );
 }

@@ -6,19 +6,19 @@ using Loom.Store;
 namespace Loom.AspNetCore.Health;
 
 /// <summary>What a load balancer was told: whether to send traffic here, and one line of reason.</summary>
-internal readonly record struct BalancerAnswer(bool IsWell, string Reason);
+internal readonly record struct BalancerResponse(bool IsWell, string Reason);
 
 /// <summary>
-/// What load balancers ask: may reads go here, writes, or what only the leader should do. Each answer stands on a
+/// What load balancers ask: may reads go here, writes, or what only the leader should do. Each response stands on a
 /// confirmation by the quorum (a read barrier, R1): no entry is written, and all that wait at a moment share one round.
-/// A question costs at most <see cref="Patience"/>.
+/// A request costs at most <see cref="Timeout"/>.
 /// </summary>
 internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
 {
     /// <summary>Balancers ask every second or two, and take silence for death.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    private static readonly BalancerAnswer Stopping = new(false, "stopping");
+    private static readonly BalancerResponse Stopping = new(false, "stopping");
 
     // The clock that counts suspension (T1), in ns, at the begin of the last barrier that was confirmed: everything
     // that was acknowledged until then can be read here. 0: there was none yet.
@@ -28,7 +28,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     /// Local reads here are no older than <paramref name="bound"/>. It asks the quorum only when the last confirmation
     /// is older than half of that.
     /// </summary>
-    public async ValueTask<BalancerAnswer> ReadsAsync(TimeSpan bound, CancellationToken cancellationToken)
+    public async ValueTask<BalancerResponse> ReadsAsync(TimeSpan bound, CancellationToken cancellationToken)
     {
         if (Refusal() is { } refusal)
         {
@@ -60,7 +60,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     /// A write would go through: there is a leader with a quorum, which this member reaches, and nothing refuses puts.
     /// Any member takes writes, standbys too.
     /// </summary>
-    public async ValueTask<BalancerAnswer> WritesAsync(CancellationToken cancellationToken)
+    public async ValueTask<BalancerResponse> WritesAsync(CancellationToken cancellationToken)
     {
         if (Refusal() is { } refusal)
         {
@@ -81,7 +81,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     /// This member leads, confirmed by its quorum: for what should run beside the leader, and for traffic that should
     /// not be forwarded.
     /// </summary>
-    public async ValueTask<BalancerAnswer> LeadsAsync(CancellationToken cancellationToken)
+    public async ValueTask<BalancerResponse> LeadsAsync(CancellationToken cancellationToken)
     {
         if (Refusal() is { } refusal)
         {
@@ -100,9 +100,9 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
             : new(false, $"{Leader()} leads");
     }
 
-    private BalancerAnswer? Refusal() =>
+    private BalancerResponse? Refusal() =>
         health.Stopping ? Stopping
-        : health.LocalRead() is { } unwell ? new BalancerAnswer(false, unwell)
+        : health.LocalRead() is { } unwell ? new BalancerResponse(false, unwell)
         : null;
 
     private TimeSpan Age() =>
@@ -126,7 +126,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     private async ValueTask<string?> ConfirmAsync(CancellationToken cancellationToken)
     {
         long began = MonotonicClock.Nanoseconds;
-        string? reason = await health.LinearizableReadAsync(Patience, cancellationToken).ConfigureAwait(false);
+        string? reason = await health.LinearizableReadAsync(Timeout, cancellationToken).ConfigureAwait(false);
         if (reason is null)
         {
             // The clock never goes back, and whichever of two answers is written last is true.

@@ -82,7 +82,7 @@ internal sealed record ClusterSummary(
             string[] sentences =
             [
                 datacenters.Length > 0 ? $"No member in {string.Join(" or ", datacenters)} answers." : "",
-                others.Length > 0 ? Say(others, "does not answer", "do not answer") : "",
+                others.Length > 0 ? Describe(others, "does not answer", "do not answer") : "",
             ];
             yield return string.Join(' ', sentences).Trim();
         }
@@ -102,7 +102,7 @@ internal sealed record ClusterSummary(
         ];
         foreach ((Member[] members, string one, string many) in groups.Where(group => group.Members.Length > 0))
         {
-            yield return Say(members, one, many);
+            yield return Describe(members, one, many);
         }
 
         if (CutBetweenVoters(seen, []) is { } ends)
@@ -131,7 +131,7 @@ internal sealed record ClusterSummary(
     private static Member[] In(ClusterObservation seen, MemberCondition condition) =>
         [.. seen.Configuration.Members.Where(member => seen.Conditions[member.Id] == condition)];
 
-    private static string Say(Member[] members, string one, string many) =>
+    private static string Describe(Member[] members, string one, string many) =>
         $"{Names(members)} {(members.Length == 1 ? one : many)}.";
 
     private static string Names(Member[] members)

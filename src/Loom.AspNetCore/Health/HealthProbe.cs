@@ -9,7 +9,7 @@ namespace Loom.AspNetCore.Health;
 /// </summary>
 internal sealed class HealthProbe(ILoomReplica store)
 {
-    /// <summary>Load balancers ask every second or two and want an answer, not etcd's 7 s of patience.</summary>
+    /// <summary>Load balancers ask every second or two and want a response, not etcd's 7 s of timeout.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
     private static readonly byte[] AnyKey = [0];
     private volatile bool stopping;
@@ -98,7 +98,7 @@ internal sealed class HealthProbe(ILoomReplica store)
     public ValueTask<string?> LinearizableReadAsync(CancellationToken cancellationToken) =>
         LinearizableReadAsync(ReadTimeout, cancellationToken);
 
-    public async ValueTask<string?> LinearizableReadAsync(TimeSpan patience, CancellationToken cancellationToken)
+    public async ValueTask<string?> LinearizableReadAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (Stopping)
         {
@@ -106,7 +106,7 @@ internal sealed class HealthProbe(ILoomReplica store)
         }
 
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(patience);
+        deadline.CancelAfter(timeout);
         try
         {
             await store.ReadBarrierAsync(deadline.Token).ConfigureAwait(false);
@@ -118,7 +118,7 @@ internal sealed class HealthProbe(ILoomReplica store)
         }
         catch (OperationCanceledException)
         {
-            return $"no quorum confirmed a read within {patience.TotalSeconds} s";
+            return $"no quorum confirmed a read within {timeout.TotalSeconds} s";
         }
     }
 }

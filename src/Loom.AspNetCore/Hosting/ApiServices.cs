@@ -27,7 +27,7 @@ internal static class ApiServices
         services.AddSingleton(settings.Limits);
         services.AddSingleton(settings.EtcdVersion);
         services.AddSingleton(new NodeAddresses());
-        services.AddSingleton(new AnswerRoom(settings.Limits.AnswerMemoryBytes, settings.Limits.TurnPatience));
+        services.AddSingleton(new ResponseBudget(settings.Limits.ResponseMemoryBytes, settings.Limits.QueueTimeout));
         if (settings.SignedTokens is { } signed)
         {
             services.AddSingleton(signed);
@@ -53,8 +53,10 @@ internal static class ApiServices
         services.AddSingleton<WritesService>();
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
-        services.AddSingleton<ExaminationService>();
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<PortAnswers>(provider, store(), settings));
+        services.AddSingleton<InspectionService>();
+        services.AddSingleton(provider =>
+            ActivatorUtilities.CreateInstance<PortRpcHandlers>(provider, store(), settings)
+        );
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();
@@ -81,7 +83,7 @@ internal static class ApiServices
         routes.MapGrpcService<WritesService>();
         routes.MapGrpcService<MaintenanceService>();
         routes.MapGrpcService<ClusterService>();
-        routes.MapGrpcService<ExaminationService>();
+        routes.MapGrpcService<InspectionService>();
         routes.MapGrpcService<AuthService>();
         routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<AuditService>();

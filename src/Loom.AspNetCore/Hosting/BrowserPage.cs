@@ -5,7 +5,7 @@ internal static class BrowserPage
 {
     /// <summary>
     /// Every request of a page that can change something names its origin. A browser that hides it still says whether
-    /// the request came from another site. What is left are links and pictures, which only read, and whose answer no
+    /// the request came from another site. What is left are links and pictures, which only read, and whose response no
     /// page sees.
     /// </summary>
     public static bool HasSent(HttpRequest request, string origin) =>

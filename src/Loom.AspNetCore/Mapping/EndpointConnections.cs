@@ -13,7 +13,7 @@ internal static class EndpointConnections
     /// What a connection has left when the server stops; then it is aborted. Streams end by themselves at once, but a
     /// client that does not read would hold the host for its whole shutdown timeout.
     /// </summary>
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
 
     public static async Task RunAsync(ConnectionDelegate next, ConnectionContext connection, bool isHttps)
     {
@@ -25,7 +25,7 @@ internal static class EndpointConnections
         using CancellationTokenRegistration abort = late.Token.Register(() =>
             connection.Abort(new ConnectionAbortedException("the server stops, and the client did not finish in time"))
         );
-        using CancellationTokenRegistration count = stopping.Register(() => late.CancelAfter(StopPatience));
+        using CancellationTokenRegistration count = stopping.Register(() => late.CancelAfter(StopTimeout));
         await (isHttps ? next(connection) : RunCleartextAsync(next, connection, stopping)).ConfigureAwait(false);
     }
 
@@ -49,7 +49,7 @@ internal static class EndpointConnections
             connection.Transport = new Cleartext(transport, connection.Features);
             try
             {
-                await OrderlyEnd.RunAsync(next, connection).ConfigureAwait(false);
+                await GracefulClose.RunAsync(next, connection).ConfigureAwait(false);
             }
             finally
             {

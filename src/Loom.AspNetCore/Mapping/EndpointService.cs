@@ -59,19 +59,19 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
         }
 
         api.Start();
-        api.AnswerDoctor(Facts, Certificates);
+        api.RegisterDoctorHandlers(Facts, Certificates);
         return true;
     }
 
-    private PortFacts Facts() =>
+    private PortReport Facts() =>
         new()
         {
             OpenUrls = endpoint is { TakesStrangers: true, BoundUrl: { } url } && HasOpenRoute() ? [url] : [],
             Certificates = Certificates(),
         };
 
-    private IReadOnlyList<CertificateFacts> Certificates() =>
-        endpoint.Certificate is { } shown ? [CertificateFacts.Of("client certificate", "", shown)] : [];
+    private IReadOnlyList<CertificateReport> Certificates() =>
+        endpoint.Certificate is { } shown ? [CertificateReport.Of("client certificate", "", shown)] : [];
 
     /// <summary>
     /// Whether a route of the store is mapped that asks nothing of its callers. A fallback policy does not count: a route

@@ -37,14 +37,16 @@ internal sealed class HostedApi : IAsyncDisposable
         shared = new SharedServices(services);
         Stores.EndReadinessWithHost(host, services.GetRequiredService<HealthProbe>());
 
-        RequestRoom room = RequestRoom.For(settings.Limits);
-        bodies = new CallBodies(room, settings.Limits);
+        RequestBudget budget = RequestBudget.For(settings.Limits);
+        bodies = new CallBodies(budget, settings.Limits);
         OwnRoutes routes = new(services);
         routes.MapGrpcApi();
-        routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, room));
-        if (host.GetRequiredService<IOptionsMonitor<LoomPageOptions>>().Get(endpoint.Key) is { Enabled: true } page)
+        routes.MapHttpApi(store, bodies, new JsonGateway(settings.Limits, budget));
+        if (
+            host.GetRequiredService<IOptionsMonitor<LoomDashboardOptions>>().Get(endpoint.Key) is { Enabled: true } page
+        )
         {
-            LoomPage.Map(routes, store, [.. page.Hosts], room);
+            LoomDashboard.Map(routes, store, [.. page.Hosts], budget);
         }
 
         served = [.. routes.DataSources.SelectMany(source => source.Endpoints).Cast<RouteEndpoint>()];
@@ -66,9 +68,9 @@ internal sealed class HostedApi : IAsyncDisposable
             );
             string method = inner.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.FullName ?? "";
 
-            // The page judges the origin of its requests itself.
+            // The page checks the origin of its requests itself.
             RequestDelegate serve =
-                pattern.RawText == LoomPage.Route
+                pattern.RawText == LoomDashboard.Route
                     ? inner.RequestDelegate!
                     : context => ServeAsync(context, method, inner.RequestDelegate!);
             group.Map(pattern, serve).WithDisplayName("Loom " + pattern.RawText);
@@ -88,8 +90,8 @@ internal sealed class HostedApi : IAsyncDisposable
     }
 
     /// <summary>The store is open.</summary>
-    public void AnswerDoctor(Func<PortFacts> facts, Func<IReadOnlyList<CertificateFacts>> certificates) =>
-        services.GetRequiredService<PortAnswers>().Start(facts, certificates);
+    public void RegisterDoctorHandlers(Func<PortReport> facts, Func<IReadOnlyList<CertificateReport>> certificates) =>
+        services.GetRequiredService<PortRpcHandlers>().Start(facts, certificates);
 
     public ValueTask DisposeAsync() => services.DisposeAsync();
 
@@ -130,7 +132,7 @@ internal sealed class HostedApi : IAsyncDisposable
             return;
         }
 
-        // The body of a quiet watch stays open and silent. A request that has begun has a patience of its own.
+        // The body of a quiet watch stays open and silent. A request that has begun has a timeout of its own.
         if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } rate)
         {
             rate.MinDataRate = null;

@@ -26,7 +26,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
     /// <summary>Marks the entries that this server has set.</summary>
     public long Writer { get; } = Random.Shared.NextInt64();
 
-    /// <summary>A caller has begun a read, and may remember its answer.</summary>
+    /// <summary>A caller has begun a read, and may remember its response.</summary>
     public bool WasRead => wasRead;
 
     public long Now => time.GetUtcNow().UtcTicks;

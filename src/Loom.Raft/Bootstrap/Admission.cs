@@ -17,13 +17,13 @@ internal readonly record struct Refusal(HelloVerdict Verdict, string Reason);
 /// </summary>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="memory">What the peers are known to have promised.</param>
-/// <param name="isUp">Whether a peer's control lane is up: tells "already running" from "its directory was
+/// <param name="isUp">Whether a peer's control channel is up: tells "already running" from "its directory was
 /// emptied".</param>
 internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<MemberId, bool> isUp)
 {
     private MemberIdentity Self => cluster.Self;
 
-    /// <summary>The same questions, whichever side dialled.</summary>
+    /// <summary>The same requests, whichever side dialled.</summary>
     /// <param name="theirs">What the peer says.</param>
     /// <param name="before">What was said under this id before.</param>
     public Refusal? OfPeer(PeerHello theirs, PeerHello? before)
@@ -92,7 +92,7 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             : null;
 
     private Refusal? OfMemory(PeerHello theirs) =>
-        memory.Judge(theirs) is { } forgotten
+        memory.Validate(theirs) is { } forgotten
             ? new Refusal(HelloVerdict.Forgot, $"{theirs.Name} has forgotten what it promised: {forgotten}")
             : null;
 
@@ -109,7 +109,7 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
     private Refusal? OfEmptied(PeerHello theirs)
     {
         KnownMembers known = cluster.Known;
-        if (OpenPlace.For(known.Current, theirs.Name, theirs.PeerUrls) is { } place && place.Id != theirs.From)
+        if (UnclaimedMember.For(known.Current, theirs.Name, theirs.PeerUrls) is { } place && place.Id != theirs.From)
         {
             // The first directory that comes has the place, also before the leader has written that down.
             return OfName(place, theirs)
@@ -140,7 +140,7 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             return null;
         }
         if (
-            OpenPlace.For(known.Current, theirs.Name, theirs.PeerUrls) is
+            UnclaimedMember.For(known.Current, theirs.Name, theirs.PeerUrls) is
             { Role: MemberRole.Joining or MemberRole.Learner } place
         )
         {

@@ -13,21 +13,21 @@ namespace Loom.Raft.Bootstrap;
 /// gets into one, and <see cref="FormedClusters"/> says which of the two may. No member votes or campaigns before the initial configuration is agreed.
 /// Afterwards <see cref="Admission"/> decides which peers may connect.
 /// </summary>
-/// <remarks>Lanes exist only between two formed members of one cluster id.</remarks>
+/// <remarks>Channels exist only between two formed members of one cluster id.</remarks>
 internal sealed class ClusterFormation : IPeerGate
 {
     private readonly object gate = new();
-    private readonly Standing standing;
+    private readonly LocalMemberState localState;
     private readonly InitialAgreement agreement;
     private readonly Rejoin rejoin;
     private readonly ClusterView cluster;
     private readonly ClusterMatch match;
     private readonly PeerMemory memory;
-    private readonly MemberPlaces places;
-    private readonly Directions directions;
+    private readonly MemberAddresses addresses;
+    private readonly VoterAddresses directions;
     private readonly HeardPeers heard;
-    private readonly HelloJudge judge;
-    private readonly PeerAnswers answers;
+    private readonly HandshakeValidator validator;
+    private readonly PeerResponses responses;
     private readonly PeerProblems problems;
     private readonly OwnHello self;
     private readonly FormedClusters formed;
@@ -38,8 +38,8 @@ internal sealed class ClusterFormation : IPeerGate
     /// <param name="process">Random number of this life of the process: tells a second process with a copy of the
     /// directory from this one.</param>
     /// <param name="initial">Forming: the list. Formed: the configuration at the base of the log.</param>
-    /// <param name="standing">What the directory holds.</param>
-    /// <param name="isUp">Whether a peer's control lane is up: tells "already running" from "its directory was
+    /// <param name="localState">What the directory holds.</param>
+    /// <param name="isUp">Whether a peer's control channel is up: tells "already running" from "its directory was
     /// emptied".</param>
     /// <param name="changed">Set whenever something that the host looks at changes.</param>
     /// <param name="log">Where refusals go.</param>
@@ -47,39 +47,39 @@ internal sealed class ClusterFormation : IPeerGate
         MemberIdentity identity,
         ulong process,
         Configuration initial,
-        Standing standing,
+        LocalMemberState localState,
         Func<MemberId, bool> isUp,
         Signal changed,
         ILogger log
     )
     {
-        this.standing = standing;
+        this.localState = localState;
         this.changed = changed;
-        memory = standing.Memory;
-        agreement = new InitialAgreement(identity, initial, standing.Proposal);
-        rejoin = new Rejoin(identity, standing.Self, standing.Seeking);
+        memory = localState.Memory;
+        agreement = new InitialAgreement(identity, initial, localState.Proposal);
+        rejoin = new Rejoin(identity, localState.Self, localState.Seeking);
         cluster = new ClusterView(identity, initial, agreement);
         if (identity.IsFormed)
         {
-            cluster.Known.Adopt(standing.Configurations, standing.Commit);
+            cluster.Known.Adopt(localState.Configurations, localState.Commit);
         }
-        match = new ClusterMatch(cluster, standing.Seeking);
-        places = new MemberPlaces(
+        match = new ClusterMatch(cluster, localState.Seeking);
+        addresses = new MemberAddresses(
             identity,
-            standing.Listed,
+            localState.Listed,
             cluster.Known.Current,
-            standing.Configurations.Count > 0 ? standing.Configurations[^1].Index : 0,
+            localState.Configurations.Count > 0 ? localState.Configurations[^1].Index : 0,
             log
         );
-        places.Adopt(cluster.Known.Committed, cluster.Known.CommittedIndex, cluster.Known.Current);
-        directions = new Directions(cluster, standing.Guide);
-        heard = new HeardPeers(cluster, agreement, rejoin, memory, places, isUp, changed);
-        judge = new HelloJudge(cluster, match, new Admission(cluster, memory, isUp), heard);
+        addresses.Adopt(cluster.Known.Committed, cluster.Known.CommittedIndex, cluster.Known.Current);
+        directions = new VoterAddresses(cluster, localState.Guide);
+        heard = new HeardPeers(cluster, agreement, rejoin, memory, addresses, isUp, changed);
+        validator = new HandshakeValidator(cluster, match, new Admission(cluster, memory, isUp), heard);
         problems = new PeerProblems(log);
-        answers = new PeerAnswers(cluster, match, judge, rejoin, problems, changed);
-        self = new OwnHello(cluster, agreement, places, standing, process);
-        formed = new FormedClusters(cluster, match, standing.Listens);
-        tokens = new TokenExchange(cluster, standing.Seeking);
+        responses = new PeerResponses(cluster, match, validator, rejoin, problems, changed);
+        self = new OwnHello(cluster, agreement, addresses, localState, process);
+        formed = new FormedClusters(cluster, match, localState.Listens);
+        tokens = new TokenExchange(cluster, localState.Seeking);
         agreement.Allow(formed.MayForm(agreement.HeldId));
     }
 
@@ -98,7 +98,7 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return !cluster.IsFormed && !standing.Seeking ? agreement.Wanted : null;
+                return !cluster.IsFormed && !localState.Seeking ? agreement.Wanted : null;
             }
         }
     }
@@ -111,7 +111,7 @@ internal sealed class ClusterFormation : IPeerGate
             lock (gate)
             {
                 return cluster.IsFormed ? cluster.Initial
-                    : standing.Seeking ? null
+                    : localState.Seeking ? null
                     : agreement.Decided;
             }
         }
@@ -124,7 +124,7 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return !cluster.IsFormed && (standing.Seeking || agreement.Decided is null) && formed.Chosen is { } id
+                return !cluster.IsFormed && (localState.Seeking || agreement.Decided is null) && formed.Chosen is { } id
                     ? rejoin.DecisionFor(id)
                     : null;
             }
@@ -156,10 +156,10 @@ internal sealed class ClusterFormation : IPeerGate
     /// A formed peer says that this directory has forgotten what it promised, or belongs to no member any more. Then
     /// this directory must not take part (E1). Null: no peer says so.
     /// </summary>
-    public string? Accusation => answers.Accusation;
+    public string? Accusation => responses.Accusation;
 
-    /// <inheritdoc cref="PeerAnswers.IsRemoved"/>
-    public bool IsRemoved => answers.IsRemoved;
+    /// <inheritdoc cref="PeerResponses.IsRemoved"/>
+    public bool IsRemoved => responses.IsRemoved;
 
     /// <summary>Every other voter has said what it thinks of this directory.</summary>
     public bool AnsweredByAll
@@ -168,22 +168,22 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return cluster.Known.Current.Voters.All(id => id == cluster.Self.Id || answers.Has(id));
+                return cluster.Known.Current.Voters.All(id => id == cluster.Self.Id || responses.Has(id));
             }
         }
     }
 
-    /// <inheritdoc cref="PeerAnswers.NamedALeader"/>
-    public bool HeardOfLeader => answers.NamedALeader;
+    /// <inheritdoc cref="PeerResponses.NamedALeader"/>
+    public bool HeardOfLeader => responses.NamedALeader;
 
-    /// <summary>Every other voter has answered, and no answer so far named a leader.</summary>
+    /// <summary>Every other voter has answered, and no response so far named a leader.</summary>
     public bool FoundNoLeader
     {
         get
         {
             lock (gate)
             {
-                return AnsweredByAll && !answers.NamedALeader;
+                return AnsweredByAll && !responses.NamedALeader;
             }
         }
     }
@@ -195,7 +195,7 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return cluster.Known.Version + places.Version + directions.Version;
+                return cluster.Known.Version + addresses.Version + directions.Version;
             }
         }
     }
@@ -207,12 +207,12 @@ internal sealed class ClusterFormation : IPeerGate
         {
             lock (gate)
             {
-                return directions.Complete(cluster.Known.Targets(cluster.Self, places));
+                return directions.Complete(cluster.Known.Targets(cluster.Self, addresses));
             }
         }
     }
 
-    /// <inheritdoc cref="Directions.Guide"/>
+    /// <inheritdoc cref="VoterAddresses.Guide"/>
     public PeerHello? Guide
     {
         get
@@ -265,9 +265,9 @@ internal sealed class ClusterFormation : IPeerGate
                         ? "waiting to join: the leader adds this member when the one that had its name before is silent"
                         : null;
                 }
-                return !standing.Seeking && agreement.Decided is not null ? null
+                return !localState.Seeking && agreement.Decided is not null ? null
                     : formed.Own is { } id ? rejoin.WaitingFor(id)
-                    : standing.Seeking ? "no member of the cluster is heard"
+                    : localState.Seeking ? "no member of the cluster is heard"
                     : agreement.Waiting;
             }
         }
@@ -315,11 +315,11 @@ internal sealed class ClusterFormation : IPeerGate
         {
             Member? before = cluster.Known.Current.Find(cluster.Self.Id);
             cluster.Known.Adopt(history, commit);
-            places.Adopt(cluster.Known.Committed, cluster.Known.CommittedIndex, cluster.Known.Current);
+            addresses.Adopt(cluster.Known.Committed, cluster.Known.CommittedIndex, cluster.Known.Current);
             // A member that is gone is not dialled any more, so no later dial would clear its problem.
             problems.ForgetAllBut(cluster.IsDialled);
             IReadOnlyList<MemberId> unfit = heard.TakeUnfit();
-            return places.IsForgotten(before, cluster.Known.Current)
+            return addresses.IsForgotten(before, cluster.Known.Current)
                 ? [.. cluster.Known.Current.Members.Select(m => m.Id).Where(id => id != cluster.Self.Id)]
                 : unfit;
         }
@@ -336,7 +336,7 @@ internal sealed class ClusterFormation : IPeerGate
             self.Report(leading, last);
             if (!leading.IsNone)
             {
-                places.Follow();
+                addresses.Follow();
             }
         }
     }
@@ -377,7 +377,7 @@ internal sealed class ClusterFormation : IPeerGate
     {
         lock (gate)
         {
-            return heard.Improve(standing.ClientUrls);
+            return heard.Improve(localState.ClientUrls);
         }
     }
 
@@ -411,11 +411,11 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    public PeerHello Hello(MemberId to, LaneKind lane)
+    public PeerHello Hello(MemberId to, ChannelKind channel)
     {
         lock (gate)
         {
-            return self.To(to, lane) with { TokenHash = tokens.HashFor(to) };
+            return self.To(to, channel) with { TokenHash = tokens.HashFor(to) };
         }
     }
 
@@ -427,7 +427,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    public HelloAnswer Judge(PeerHello hello, out bool news)
+    public HelloResponse Validate(PeerHello hello, out bool news)
     {
         lock (gate)
         {
@@ -436,48 +436,48 @@ internal sealed class ClusterFormation : IPeerGate
                 news = false;
                 return aboutToken;
             }
-            NoteClusterOf(hello, isAnswer: false);
+            NoteClusterOf(hello, isResponse: false);
             // To an older member, today's configuration would be bytes that it does not know.
-            bool belongs = match.Mismatch(hello) is null && judge.OfVersion(hello) is null;
-            (HelloVerdict verdict, string reason) = judge.Judge(hello, out news);
-            return new HelloAnswer(
+            bool belongs = match.Mismatch(hello) is null && validator.OfVersion(hello) is null;
+            (HelloVerdict verdict, string reason) = validator.Validate(hello, out news);
+            return new HelloResponse(
                 verdict,
                 reason,
-                belongs ? self.To(hello.From, hello.Lane) : PeerHello.Untold(hello.Lane)
+                belongs ? self.To(hello.From, hello.Channel) : PeerHello.Untold(hello.Channel)
             );
         }
     }
 
-    public HelloAnswer Answered(MemberId peer, HelloAnswer answer)
+    public HelloResponse Answered(MemberId peer, HelloResponse response)
     {
         lock (gate)
         {
-            if (answer.Verdict == HelloVerdict.Token)
+            if (response.Verdict == HelloVerdict.Token)
             {
-                tokens.Hear(peer, answer.Reason);
+                tokens.Hear(peer, response.Reason);
                 changed.Set();
-                return answer with { Verdict = HelloVerdict.Forming, Reason = "" };
+                return response with { Verdict = HelloVerdict.Forming, Reason = "" };
             }
-            NoteClusterOf(answer.Self, isAnswer: true);
-            if (match.IsOfFormed(answer.Self))
+            NoteClusterOf(response.Self, isResponse: true);
+            if (match.IsOfFormed(response.Self))
             {
-                directions.Hear(answer.Self);
+                directions.Hear(response.Self);
             }
-            HelloAnswer outcome = answers.Conclude(peer, answer);
+            HelloResponse outcome = responses.Conclude(peer, response);
             if (outcome.Verdict == HelloVerdict.Accepted)
             {
-                places.Reached(peer, answer.DialledAt);
+                addresses.Reached(peer, response.DialledAt);
             }
             return outcome;
         }
     }
 
     /// <summary>Before the peer is let in or refused: a cluster that refuses this member exists all the same (N6).</summary>
-    private void NoteClusterOf(PeerHello theirs, bool isAnswer)
+    private void NoteClusterOf(PeerHello theirs, bool isResponse)
     {
         if (!cluster.IsFormed)
         {
-            formed.Hear(theirs, isAnswer);
+            formed.Hear(theirs, isResponse);
             agreement.Allow(formed.MayForm(agreement.HeldId));
             changed.Set();
             return;
@@ -488,7 +488,7 @@ internal sealed class ClusterFormation : IPeerGate
             return;
         }
 #endif
-        if (!isAnswer && self.HasLeader && match.IsOfFirstCluster(theirs))
+        if (!isResponse && self.HasLeader && match.IsOfFirstCluster(theirs))
         {
             SecondCluster ??=
                 $"{theirs.Name} of the cluster {theirs.ClusterId:x} knows {cluster.Self.Name} with another data directory, and that cluster has a leader";

@@ -93,7 +93,7 @@ internal sealed class ClusterMatch(ClusterView cluster, bool seeking)
 
     /// <summary>The cluster has a member of this name at one of these addresses, or waits for one.</summary>
     public static bool HasPlace(Configuration formed, string name, IReadOnlyList<string> urls) =>
-        OpenPlace.For(formed, name, urls) is not null
+        UnclaimedMember.For(formed, name, urls) is not null
         || formed.Members.Any(m => m.Name == name && m.PeerUrls.Any(urls.Contains));
 
     /// <summary>

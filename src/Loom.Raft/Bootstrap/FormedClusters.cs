@@ -73,7 +73,7 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
     }
 
     /// <summary>A peer has called, or has answered a call.</summary>
-    public void Hear(PeerHello theirs, bool isAnswer)
+    public void Hear(PeerHello theirs, bool isResponse)
     {
         if (theirs.ClusterId == 0)
         {
@@ -83,7 +83,7 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
             );
             return;
         }
-        if (ClaimOf(theirs, isAnswer) is not { } claim)
+        if (ClaimOf(theirs, isResponse) is not { } claim)
         {
             return;
         }
@@ -94,12 +94,12 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
         }
     }
 
-    private Claim? ClaimOf(PeerHello theirs, bool isAnswer)
+    private Claim? ClaimOf(PeerHello theirs, bool isResponse)
     {
-        bool callsByName = !isAnswer && theirs.Current?.Find(theirs.To)?.Name == cluster.Self.Name;
+        bool callsByName = !isResponse && theirs.Current?.Find(theirs.To)?.Name == cluster.Self.Name;
         if (match.IsOfFormed(theirs))
         {
-            return isAnswer ? Claim.Listed
+            return isResponse ? Claim.Listed
                 : theirs.ConfigurationHash == cluster.ListHash || cluster.Initial.Members.Count == 1 ? Claim.Calls
                 : Claim.Foreign;
         }

@@ -14,7 +14,7 @@ internal sealed class HeardPeers(
     InitialAgreement agreement,
     Rejoin rejoin,
     PeerMemory memory,
-    MemberPlaces places,
+    MemberAddresses addresses,
     Func<MemberId, bool> isUp,
     Signal changed
 )
@@ -85,7 +85,7 @@ internal sealed class HeardPeers(
         else if (theirs.ClusterId != 0)
         {
             Remember(theirs);
-            places.Hear(theirs, cluster.Known.Committed);
+            addresses.Hear(theirs, cluster.Known.Committed);
         }
         if (news)
         {
@@ -165,7 +165,7 @@ internal sealed class HeardPeers(
     {
         Configuration current = cluster.Known.Current;
         SortedSet<string> names = new(current.Members.Select(member => member.Name), StringComparer.Ordinal);
-        Member[] members = [.. places.Improve(current.Members).Select(member => Improve(member, ownUrls, names))];
+        Member[] members = [.. addresses.Improve(current.Members).Select(member => Improve(member, ownUrls, names))];
         int level = Math.Max(current.FeatureLevel, CommonLevel);
 #if LOOM_MUTATIONS
         level = Diagnostics.Mutations.On("N2-level-before-all-follow") ? FeatureLevel.Newest : level;

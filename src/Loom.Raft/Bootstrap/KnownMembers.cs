@@ -102,7 +102,7 @@ internal sealed class KnownMembers(Configuration @base)
 
     /// <summary>
     /// It is not settled yet which directory has this id (E1): none is pinned, or the entry that pins one may still be
-    /// lost. Unless the member itself knows a later configuration: it got that by a lane, so it was pinned before.
+    /// lost. Unless the member itself knows a later configuration: it got that by a channel, so it was pinned before.
     /// </summary>
     /// <param name="id">A member.</param>
     /// <param name="claim">What its greeting claims (<see cref="ClaimOf"/>).</param>
@@ -167,7 +167,7 @@ internal sealed class KnownMembers(Configuration @base)
     }
 
     /// <summary>Who should be connected to: not this member, nor who had its name and address before.</summary>
-    public IReadOnlyList<PeerTarget> Targets(MemberIdentity self, MemberPlaces places)
+    public IReadOnlyList<PeerTarget> Targets(MemberIdentity self, MemberAddresses addresses)
     {
         SortedDictionary<MemberId, PeerTarget> targets = new();
         foreach (PeerHello guest in guests.Values)
@@ -178,7 +178,7 @@ internal sealed class KnownMembers(Configuration @base)
         {
             foreach (Member member in at.Configuration.Members)
             {
-                targets[member.Id] = places.TargetOf(member);
+                targets[member.Id] = addresses.TargetOf(member);
             }
         }
         // In a place that was made without a name, this member has none in its log yet.

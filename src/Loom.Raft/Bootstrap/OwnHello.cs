@@ -7,20 +7,20 @@ namespace Loom.Raft.Bootstrap;
 /// <summary>How this member presents itself to its peers (E1, N5). Not thread-safe.</summary>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="agreement">Holds the proposal that this member announces, while the cluster forms.</param>
-/// <param name="places">Knows whether this member has moved.</param>
-/// <param name="standing">What the directory held at the start.</param>
+/// <param name="addresses">Knows whether this member has moved.</param>
+/// <param name="localState">What the directory held at the start.</param>
 /// <param name="process">Random number of this life of the process: tells a second process with a copy of the
 /// directory from this one.</param>
 internal sealed class OwnHello(
     ClusterView cluster,
     InitialAgreement agreement,
-    MemberPlaces places,
-    Standing standing,
+    MemberAddresses addresses,
+    LocalMemberState localState,
     ulong process
 )
 {
-    private StartCount starts = standing.Starts;
-    private long lastIndex = standing.LastIndex;
+    private StartCount starts = localState.Starts;
+    private long lastIndex = localState.LastIndex;
     private MemberId leader;
 
     /// <summary>This member's cluster has a leader with a quorum, as far as this member knows.</summary>
@@ -32,14 +32,14 @@ internal sealed class OwnHello(
     /// <summary>The leader that this member follows or is, with a quorum, and the end of its log.</summary>
     public void Report(MemberId leading, long last) => (leader, lastIndex) = (leading, last);
 
-    public PeerHello To(MemberId peer, LaneKind lane)
+    public PeerHello To(MemberId peer, ChannelKind channel)
     {
         MemberIdentity identity = cluster.Self;
         Configuration current = cluster.Current;
-        Member self = current.Find(identity.Id) ?? standing.Self;
+        Member self = current.Find(identity.Id) ?? localState.Self;
         return new PeerHello
         {
-            Lane = lane,
+            Channel = channel,
             TokenHash = cluster.TokenHash,
             ClusterId = cluster.Id,
             Proposal = cluster.IsFormed ? 0 : agreement.HeldId,
@@ -49,15 +49,15 @@ internal sealed class OwnHello(
             Process = process,
             Name = identity.Name,
             // Who was added without one brings it, also after its own log has shown it the open place.
-            Datacenter = self.Datacenter.Length > 0 ? self.Datacenter : standing.Self.Datacenter,
+            Datacenter = self.Datacenter.Length > 0 ? self.Datacenter : localState.Self.Datacenter,
             Role = self.Role,
-            PeerUrls = places.OfSelf ?? self.PeerUrls,
-            ClientUrls = standing.ClientUrls,
+            PeerUrls = addresses.OfSelf ?? self.PeerUrls,
+            ClientUrls = localState.ClientUrls,
             ConfigurationHash = cluster.ListHash,
             PinnedForYou = cluster.Find(peer)?.Incarnation ?? 0,
             Initial = (cluster.IsFormed ? cluster.Initial : current).Members,
             Origin = identity.Origin,
-            Seeking = standing.Seeking,
+            Seeking = localState.Seeking,
             Starts = starts.Starts,
             Earlier = starts.Earlier,
             LastIndex = lastIndex,

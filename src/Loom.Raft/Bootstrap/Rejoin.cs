@@ -86,12 +86,12 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
             ),
         ];
         CommitQuorum quorum = new(configuration);
-        long[] answers = [.. Enumerable.Repeat(1L, quorum.Count)];
+        long[] responses = [.. Enumerable.Repeat(1L, quorum.Count)];
         foreach (Member voter in lost)
         {
-            answers[quorum.PositionOf(voter.Id)] = 0;
+            responses[quorum.PositionOf(voter.Id)] = 0;
         }
-        return quorum.Reached(answers) >= 1
+        return quorum.Reached(responses) >= 1
             ? null
             : $"No quorum is left without the data of {string.Join(", ", lost.Select(m => m.Name).Order(StringComparer.Ordinal))}. "
                 + $"Bring those directories back, or stop all members and run loom recover on the directory of {newest.Name}. "
@@ -116,22 +116,22 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
             return $"{identity.Name} is heard nowhere any more";
         }
         CommitQuorum quorum = new(configuration);
-        long[] answers = new long[quorum.Count];
+        long[] responses = new long[quorum.Count];
         foreach (PeerHello hello in heard.Values.Where(h => h.ClusterId == newest.ClusterId))
         {
             int position = quorum.PositionOf(hello.From);
             if (position >= 0 && hello.Name != identity.Name)
             {
-                answers[position] = 1;
+                responses[position] = 1;
             }
         }
-        if (quorum.Reached(answers) < 1)
+        if (quorum.Reached(responses) < 1)
         {
             string[] silent =
             [
                 .. configuration
                     .Members.Where(m =>
-                        m.Role == MemberRole.Voter && m.Name != identity.Name && answers[quorum.PositionOf(m.Id)] == 0
+                        m.Role == MemberRole.Voter && m.Name != identity.Name && responses[quorum.PositionOf(m.Id)] == 0
                     )
                     .Select(m => m.Name),
             ];
@@ -147,7 +147,7 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     /// not keep its listed id would find that very id there.
     /// </summary>
     private Member? PlaceIn(Configuration configuration) =>
-        OpenPlace.For(configuration, identity.Name, self.PeerUrls) is { } place && place.Id != identity.Id
+        UnclaimedMember.For(configuration, identity.Name, self.PeerUrls) is { } place && place.Id != identity.Id
             ? place
             : null;
 

@@ -22,13 +22,13 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
     /// <summary>The hash of the token to say to a member of the list.</summary>
     public ulong HashFor(MemberId peer) => offered.GetValueOrDefault(peer, cluster.TokenHash);
 
-    /// <summary>The answer to a caller that offers a token or asks for one; null: it does neither.</summary>
-    public HelloAnswer? Respond(PeerHello theirs)
+    /// <summary>The response to a caller that offers a token or asks for one; null: it does neither.</summary>
+    public HelloResponse? Respond(PeerHello theirs)
     {
         if (cluster.IsFormed)
         {
             return IsRequest(theirs)
-                ? new HelloAnswer(HelloVerdict.Token, cluster.Self.Token, PeerHello.Untold(theirs.Lane))
+                ? new HelloResponse(HelloVerdict.Token, cluster.Self.Token, PeerHello.Untold(theirs.Channel))
                 : null;
         }
         if (OfferedBy(theirs) is not { } listed)
@@ -36,10 +36,10 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
             return null;
         }
         offered[listed.Id] = theirs.TokenHash;
-        return new HelloAnswer(
+        return new HelloResponse(
             HelloVerdict.WrongCluster,
             $"{cluster.Self.Name} was started without the cluster's token, and asks for it now",
-            PeerHello.Untold(theirs.Lane)
+            PeerHello.Untold(theirs.Channel)
         );
     }
 

@@ -1,7 +1,7 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// When a follower or candidate loses patience. Normally a random time in (E, 2E] (E3). After its leader's process was
+/// When a follower or candidate loses timeout. Normally a random time in (E, 2E] (E3). After its leader's process was
 /// seen to die (E2) it is in a hurry:
 /// the survivors go one after the other, a fraction of a heartbeat apart, and an attempt that failed (the others may
 /// not have seen the death yet, or the vote was split) is repeated after tens of milliseconds, doubling until it is no
@@ -36,7 +36,7 @@ internal sealed class ElectionTimer(CoreState state)
     }
 
     /// <summary>
-    /// Waiting for answers to pre-votes, which cost nothing: ask again soon, for a sticky voter does not answer.
+    /// Waiting for responses to pre-votes, which cost nothing: ask again soon, for a sticky voter does not answer.
     /// </summary>
     public void AwaitPreVotes()
     {

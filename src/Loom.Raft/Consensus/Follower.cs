@@ -73,7 +73,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         NeededSnapshot = 0;
         state.CommitTo(Math.Min(m.Commit, verified));
 
-        // The match covers entries that may not be flushed yet: the answer waits (L8).
+        // The match covers entries that may not be flushed yet: the response waits (L8).
         SendMatch(m.From, m.Round);
         if (m.Context != 0)
         {
@@ -97,7 +97,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     /// <summary>
     /// The leader cannot send what this log lacks. What lies at or below the base here, or was installed meanwhile, it
-    /// need not send: an answer was lost.
+    /// need not send: a response was lost.
     /// </summary>
     public void OnSnapshotNeeded(Message m)
     {
@@ -172,13 +172,13 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("R1-local-read"))
         {
-            state.Output.Reads.Add(new ReadAnswer(context, state.Commit));
+            state.Output.Reads.Add(new ReadResponse(context, state.Commit));
             return;
         }
 #endif
         if (state.Leader.IsNone || reads.IsFull)
         {
-            state.Output.Reads.Add(new ReadAnswer(context, -1));
+            state.Output.Reads.Add(new ReadResponse(context, -1));
             return;
         }
 
@@ -198,16 +198,16 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     public void OnReadIndexResponse(Message m)
     {
-        // A counter starts again with each process: an answer meant for a former life names an index that may be too
+        // A counter starts again with each process: a response meant for a former life names an index that may be too
         // old (R1).
         if (m.Incarnation == state.Options.Incarnation && reads.Remove(m.Context))
         {
-            state.Output.Reads.Add(new ReadAnswer(m.Context, m.Reject ? -1 : m.Index));
+            state.Output.Reads.Add(new ReadResponse(m.Context, m.Reject ? -1 : m.Index));
         }
     }
 
     /// <summary>
-    /// The leader changed or is lost: reads that wait for its answer are refused, and their caller asks again.
+    /// The leader changed or is lost: reads that wait for its response are refused, and their caller asks again.
     /// </summary>
     public void RefuseReads() => reads.Refuse(long.MaxValue, state.Output.Reads);
 

@@ -7,7 +7,7 @@ namespace Loom.Raft.Consensus;
 internal sealed class ForwardedReads
 {
     /// <summary>
-    /// Election timeouts for which an answer counts: longer than a caller waits. The leader answers once it has committed,
+    /// Election timeouts for which a response counts: longer than a caller waits. The leader answers once it has committed,
     /// which takes long on slow disks. The replica asks again much sooner, in case the request was lost.
     /// </summary>
     public const int Timeouts = 20;
@@ -39,12 +39,12 @@ internal sealed class ForwardedReads
     }
 
     /// <summary>Refuses all whose time has come; with <see cref="long.MaxValue"/>, all.</summary>
-    public void Refuse(long now, List<ReadAnswer> into)
+    public void Refuse(long now, List<ReadResponse> into)
     {
         int due = 0;
         while (due < waiting.Count && waiting[due].Deadline <= now)
         {
-            into.Add(new ReadAnswer(waiting[due].Context, -1));
+            into.Add(new ReadResponse(waiting[due].Context, -1));
             due++;
         }
 

@@ -3,7 +3,7 @@ using Loom.Raft.Consensus.Membership;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Leads a term: sends what the others lack, counts their answers, and commits. What a leader decides on the way has a
+/// Leads a term: sends what the others lack, counts their responses, and commits. What a leader decides on the way has a
 /// class of its own: <see cref="LeaderProposals"/>, <see cref="LeaderReads"/>, <see cref="ConfigurationChanges"/>,
 /// <see cref="LeadershipTransfer"/>, <see cref="QuorumContact"/>.
 /// </summary>
@@ -277,7 +277,7 @@ internal sealed class Leader
         // From the order to campaign on, another leader may exist before this one hears of it (E6).
         if (transfer.IsActive)
         {
-            reads.Answer(from, incarnation, context, -1);
+            reads.Respond(from, incarnation, context, -1);
             return;
         }
 

@@ -27,12 +27,12 @@ internal sealed class LeaderProposals(
             ProposalRefusal refusal = Refusal(item, itemCost, cost);
             if (refusal != ProposalRefusal.None)
             {
-                state.Output.Proposals.Add(new ProposalAnswer(item.Tag, refusal, 0, 0));
+                state.Output.Proposals.Add(new ProposalResponse(item.Tag, refusal, 0, 0));
                 continue;
             }
 
             entries[count] = new Entry(next + count, state.Term, item.Kind, stamp, item.Body);
-            state.Output.Proposals.Add(new ProposalAnswer(item.Tag, ProposalRefusal.None, next + count, state.Term));
+            state.Output.Proposals.Add(new ProposalResponse(item.Tag, ProposalRefusal.None, next + count, state.Term));
             count++;
             bytes += item.Body.Length;
             cost += itemCost;

@@ -27,7 +27,7 @@ internal sealed class LeaderReads(
     {
         if (queue.IsFull)
         {
-            Answer(from, incarnation, context, -1);
+            Respond(from, incarnation, context, -1);
             return;
         }
 
@@ -56,7 +56,7 @@ internal sealed class LeaderReads(
 #endif
         if (index <= state.Commit && IsConfirmedBy(from))
         {
-            Answer(from, incarnation, context, index);
+            Respond(from, incarnation, context, index);
             return;
         }
 
@@ -66,7 +66,7 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>
-    /// A request shows that its sender was in this term after the read had begun, as its answer to a round would. If
+    /// A request shows that its sender was in this term after the read had begun, as its response to a round would. If
     /// the sender and this leader are a CommitQuorum, no later leader can have been elected before the read.
     /// </summary>
     private bool IsConfirmedBy(MemberId sender)
@@ -104,7 +104,7 @@ internal sealed class LeaderReads(
     {
         while (queue.TryTakeConfirmed(rounds.Confirmed, state.Commit, out PendingRead request))
         {
-            Answer(request.From, request.Incarnation, request.Context, request.Index);
+            Respond(request.From, request.Incarnation, request.Context, request.Index);
         }
     }
 
@@ -120,15 +120,15 @@ internal sealed class LeaderReads(
                 index = request.Index;
             }
 #endif
-            Answer(request.From, request.Incarnation, request.Context, index);
+            Respond(request.From, request.Incarnation, request.Context, index);
         }
     }
 
-    public void Answer(MemberId from, ulong incarnation, ulong context, long index)
+    public void Respond(MemberId from, ulong incarnation, ulong context, long index)
     {
         if (from == state.Self)
         {
-            state.Output.Reads.Add(new ReadAnswer(context, index));
+            state.Output.Reads.Add(new ReadResponse(context, index));
             return;
         }
 

@@ -19,7 +19,7 @@ internal enum MessageKind : byte
 
     /// <summary>
     /// S4: the entries that the receiver needs have left the leader's log; it must get a snapshot at
-    /// <see cref="Message.Index"/> or above. Its answer, once its log stands there, is an AppendResponse.
+    /// <see cref="Message.Index"/> or above. Its response, once its log stands there, is an AppendResponse.
     /// </summary>
     SnapshotNeeded = 12,
 
@@ -33,7 +33,7 @@ internal enum MessageKind : byte
 /// <summary>
 /// One consensus message. Like etcd-io/raft's, one flat shape serves all kinds; the comment of a field says who uses
 /// it.
-/// Durability of what it claims is the sender's duty: messages in <see cref="Output.AfterFlush"/> leave only after the
+/// Durability of what it claims is the sender's task: messages in <see cref="Output.AfterFlush"/> leave only after the
 /// flush (L8).
 /// </summary>
 internal sealed record Message
@@ -80,7 +80,7 @@ internal sealed record Message
 
     /// <summary>
     /// Heartbeat and its response, Append and its response: number of the leader's confirmation round (ReadIndex,
-    /// check-quorum, cluster time). A Heartbeat with round 0 is a commit notice and gets no answer (D4).
+    /// check-quorum, cluster time). A Heartbeat with round 0 is a commit notice and gets no response (D4).
     /// </summary>
     public long Round { get; init; }
 
@@ -103,6 +103,6 @@ internal sealed record Message
     /// </summary>
     public bool Transfer { get; init; }
 
-    /// <summary>Reserved for read grants (E2): the answer promises. Always false until grants are built.</summary>
+    /// <summary>Reserved for read grants (E2): the response promises. Always false until grants are built.</summary>
     public bool Promises { get; init; }
 }

@@ -4,7 +4,13 @@ namespace Loom.Raft.Consensus;
 /// Takes each message to the role that it is for, after a look at its term (E3): a message of a former term is refused,
 /// and one of a later term makes this member a follower of that term first.
 /// </summary>
-internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges roles, Follower follower, Leader leader)
+internal sealed class MessageRouter(
+    CoreState state,
+    VoteHandler votes,
+    RoleChanges roles,
+    Follower follower,
+    Leader leader
+)
 {
     public void Take(Message m)
     {
@@ -20,7 +26,7 @@ internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges 
         }
 
         bool asksVote = m.Kind is MessageKind.Vote or MessageKind.PreVote;
-        if (asksVote && m.Term > state.Term && ballot.IsSticky(m, follower.HeardAt))
+        if (asksVote && m.Term > state.Term && votes.IsSticky(m, follower.HeardAt))
         {
             return;
         }
@@ -70,7 +76,7 @@ internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges 
                 follower.OnReadIndexResponse(m);
                 break;
             case MessageKind.Vote or MessageKind.PreVote:
-                ballot.Answer(m);
+                votes.Respond(m);
                 break;
             case MessageKind.PreVoteResponse
                 when state.Role == RaftRole.PreCandidate && (m.Reject || m.Term == state.Term + 1):
@@ -82,7 +88,7 @@ internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges 
                 roles.TakeOver();
                 break;
             default:
-                // An answer to a role that is over.
+                // A response to a role that is over.
                 break;
         }
     }
@@ -101,7 +107,7 @@ internal sealed class MessageRouter(CoreState state, Ballot ballot, RoleChanges 
                 Refuse(m, MessageKind.HeartbeatResponse);
                 break;
             case MessageKind.Vote or MessageKind.PreVote:
-                ballot.Refuse(m);
+                votes.Refuse(m);
                 break;
             case MessageKind.ReadIndex:
                 RefuseRead(m);

@@ -19,13 +19,13 @@ internal enum ProposalRefusal : byte
 }
 
 /// <summary>Where a proposal went: (index, term) of its entry, or why it was refused.</summary>
-internal readonly record struct ProposalAnswer(ulong Tag, ProposalRefusal Refusal, long Index, long Term);
+internal readonly record struct ProposalResponse(ulong Tag, ProposalRefusal Refusal, long Index, long Term);
 
 /// <summary>
 /// The read index of a request, or a refusal (<paramref name="Index"/> = -1: no leader known, or leadership was lost;
 /// ask again).
 /// </summary>
-internal readonly record struct ReadAnswer(ulong Context, long Index);
+internal readonly record struct ReadResponse(ulong Context, long Index);
 
 /// <summary>
 /// What one Step asks its driver to do. Owned by the core, valid until its next Step. Appends and hard state already
@@ -42,15 +42,15 @@ internal sealed class Output
     /// The driver drops one whose Term is below the core's term when the flush completes.</summary>
     public List<Message> AfterFlush { get; } = [];
 
-    public List<ProposalAnswer> Proposals { get; } = [];
+    public List<ProposalResponse> Proposals { get; } = [];
 
-    public List<ReadAnswer> Reads { get; } = [];
+    public List<ReadResponse> Reads { get; } = [];
 
-    /// <summary>Null, or the answer to a ProposeConfiguration of this step.</summary>
+    /// <summary>Null, or the response to a ProposeConfiguration of this step.</summary>
     public bool? ConfigurationAccepted { get; set; }
 
     /// <summary>
-    /// Null, or the answer to an InstallSnapshot of this step: false, it is not needed here (any more).
+    /// Null, or the response to an InstallSnapshot of this step: false, it is not needed here (any more).
     /// </summary>
     public bool? SnapshotAccepted { get; set; }
 

@@ -5,8 +5,8 @@ namespace Loom.Raft.Consensus;
 /// <summary>
 /// What a leader knows of one member. Invariant: 0 &lt;= Match &lt; Next (L9).
 /// It <i>probes</i> (one append at a time, to find where the logs agree) until an append is accepted, then
-/// <i>replicates</i> (pipelined, Next runs ahead of the answers).
-/// When the entry that it needs has left this log it <i>needs a snapshot</i>, and nothing but an answer from at or
+/// <i>replicates</i> (pipelined, Next runs ahead of the responses).
+/// When the entry that it needs has left this log it <i>needs a snapshot</i>, and nothing but a response from at or
 /// above the log's base ends that.
 /// </summary>
 internal sealed class Progress(MemberId id, int inflightMessages, long inflightBytes, long next, long now)
@@ -48,7 +48,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public long PinnedAt { get; private set; }
 
     /// <summary>
-    /// Probing: the one append is out. A heartbeat's answer ends the pause, for the append may be lost.
+    /// Probing: the one append is out. A heartbeat's response ends the pause, for the append may be lost.
     /// </summary>
     public bool ProbePaused { get; set; }
 
@@ -97,7 +97,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
 
     public bool MaySend => !NeedsSnapshot && (Replicating ? !Inflights.IsFull : !ProbePaused);
 
-    /// <summary>True if the answer raises what is known.</summary>
+    /// <summary>True if the response raises what is known.</summary>
     public bool AckRound(long round)
     {
         if (round <= AckedRound)
@@ -199,7 +199,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     }
 
     /// <summary>
-    /// The member refused the append after <paramref name="previous"/>. False: an old answer, overtaken by what is
+    /// The member refused the append after <paramref name="previous"/>. False: an old response, overtaken by what is
     /// known since.
     /// </summary>
     /// <param name="previous">Index before the refused append.</param>
@@ -219,7 +219,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
         if (again)
         {
             // The member refuses what it had acknowledged: it lost its disk (E1). The same append at once would go back
-            // and forth without end, and every duplicate would multiply it; the next heartbeat's answer is soon enough.
+            // and forth without end, and every duplicate would multiply it; the next heartbeat's response is soon enough.
             ProbePaused = true;
             refusals += round > refusedRound ? 1 : 0;
             refusedRound = Math.Max(refusedRound, round);

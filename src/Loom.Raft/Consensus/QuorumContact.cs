@@ -19,7 +19,7 @@ internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, 
     }
 
     /// <summary>
-    /// A single voter needs no other voter's answer: each wake-up of the loop is a confirmed round (T5).
+    /// A single voter needs no other voter's response: each wake-up of the loop is a confirmed round (T5).
     /// </summary>
     public void ConfirmAlone()
     {

@@ -57,7 +57,7 @@ internal sealed class RaftCore
         follower = new Follower(state, timer);
         leader = new Leader(state);
         roles = new RoleChanges(state, timer, follower, leader);
-        messages = new MessageRouter(state, new Ballot(state, timer), roles, follower, leader);
+        messages = new MessageRouter(state, new VoteHandler(state, timer), roles, follower, leader);
         snapshots = new SnapshotPlacement(state, roles, follower);
         roles.AwaitFirstLeader();
     }
@@ -320,7 +320,7 @@ internal sealed class RaftCore
     {
         for (int i = 0; i < items.Count; i++)
         {
-            state.Output.Proposals.Add(new ProposalAnswer(items[i].Tag, ProposalRefusal.NotLeader, 0, 0));
+            state.Output.Proposals.Add(new ProposalResponse(items[i].Tag, ProposalRefusal.NotLeader, 0, 0));
         }
     }
 }

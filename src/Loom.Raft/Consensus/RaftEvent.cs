@@ -33,7 +33,7 @@ internal sealed record LogFlushed : RaftEvent
 internal sealed record Applied(long Index) : RaftEvent;
 
 /// <summary>
-/// Append these bodies here if this member leads; the answer is one <see cref="ProposalAnswer"/> per item in
+/// Append these bodies here if this member leads; the response is one <see cref="ProposalResponse"/> per item in
 /// <see cref="Output.Proposals"/>.
 /// </summary>
 internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent
@@ -42,11 +42,11 @@ internal sealed record Propose(IReadOnlyList<ProposalItem> Items) : RaftEvent
     public IReadOnlyList<MemberId> Senders { get; init; } = [];
 }
 
-/// <summary>One body to append. <paramref name="Tag"/> comes back in the answer.</summary>
+/// <summary>One body to append. <paramref name="Tag"/> comes back in the response.</summary>
 internal readonly record struct ProposalItem(ulong Tag, EntryKind Kind, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// Ask for a linearizable read index; the answer carries the context in <see cref="Output.Reads"/>. Works on every role
+/// Ask for a linearizable read index; the response carries the context in <see cref="Output.Reads"/>. Works on every role
 /// (R1).
 /// </summary>
 internal sealed record ReadIndexRequested(ulong Context) : RaftEvent;

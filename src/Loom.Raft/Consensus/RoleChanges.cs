@@ -63,7 +63,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     /// <summary>The leader of this term hands over to this member (E6).</summary>
     public void TakeOver() => BecomeCandidate(transfer: true);
 
-    /// <summary>An answer to a request for a vote or pre-vote.</summary>
+    /// <summary>A response to a request for a vote or pre-vote.</summary>
     public void OnVoteResponse(Message m)
     {
         candidate.OnResponse(m);

@@ -40,7 +40,7 @@ internal sealed class PeerMemory
         });
 
     /// <summary>Why a formed peer must have forgotten something, in words, or null.</summary>
-    public string? Judge(PeerHello theirs)
+    public string? Validate(PeerHello theirs)
     {
         if (!peers.TryGetValue(theirs.From, out Remembered? known) || known.Incarnation != theirs.Incarnation)
         {
@@ -72,7 +72,7 @@ internal sealed class PeerMemory
 
     /// <summary>
     /// An old copy that was started often enough is ahead of what is remembered, but the start that is remembered was
-    /// never its own. What lies too far back for the lineage is judged by its number alone.
+    /// never its own. What lies too far back for the lineage is checked by its number alone.
     /// </summary>
     private static bool IsOfAnotherLine(PeerHello theirs, Remembered known)
     {

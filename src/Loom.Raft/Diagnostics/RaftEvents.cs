@@ -54,7 +54,7 @@ internal static class RaftEvents
     public static readonly EventId AcceptFailed = new(2047, nameof(AcceptFailed));
     public static readonly EventId ConnectionEnded = new(2048, nameof(ConnectionEnded));
     public static readonly EventId BadMessage = new(2049, nameof(BadMessage));
-    public static readonly EventId LaneEnded = new(2050, nameof(LaneEnded));
+    public static readonly EventId ChannelEnded = new(2050, nameof(ChannelEnded));
     public static readonly EventId ConnectionRefused = new(2051, nameof(ConnectionRefused));
     public static readonly EventId PeerUnreachable = new(2052, nameof(PeerUnreachable));
     public static readonly EventId NotOnLinux = new(2053, nameof(NotOnLinux));

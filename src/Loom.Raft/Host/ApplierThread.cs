@@ -288,10 +288,10 @@ internal sealed class ApplierThread
             {
                 return;
             }
-            if (waited.LookAt(now()) > CheckpointTaker.Patience)
+            if (waited.LookAt(now()) > CheckpointTaker.Timeout)
             {
                 throw new IOException(
-                    $"the checkpoint before the switch to the state of entry {state.Manifest.At.Index} is not on the disk after {CheckpointTaker.Patience / 1_000_000_000} s"
+                    $"the checkpoint before the switch to the state of entry {state.Manifest.At.Index} is not on the disk after {CheckpointTaker.Timeout / 1_000_000_000} s"
                 );
             }
         }

@@ -15,7 +15,7 @@ internal sealed class CheckpointTaker(
 )
 {
     /// <summary>A checkpoint that takes longer than this has a disk that will not finish it.</summary>
-    public const long Patience = 60_000_000_000;
+    public const long Timeout = 60_000_000_000;
 
     private readonly object gate = new();
     private long newest = newestIndex;
@@ -38,10 +38,10 @@ internal sealed class CheckpointTaker(
         {
             if (underWay != 0)
             {
-                if (takes.LookAt(at) > Patience)
+                if (takes.LookAt(at) > Timeout)
                 {
                     throw new IOException(
-                        $"the checkpoint at entry {underWay} is not on the disk after {Patience / 1_000_000_000} s"
+                        $"the checkpoint at entry {underWay} is not on the disk after {Timeout / 1_000_000_000} s"
                     );
                 }
                 return;

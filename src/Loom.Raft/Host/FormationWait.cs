@@ -61,11 +61,11 @@ internal sealed class FormationWait(ReplicaHost host, RaftNodeOptions options)
 
     private async Task<bool> IsOpenWithinAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(limit);
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(limit);
         try
         {
-            await host.Board.WaitAsync(static status => status.ClusterId != 0, patience.Token).ConfigureAwait(false);
+            await host.Board.WaitAsync(static status => status.ClusterId != 0, timeout.Token).ConfigureAwait(false);
             return true;
         }
         catch (OperationCanceledException)

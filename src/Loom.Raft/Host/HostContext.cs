@@ -20,8 +20,8 @@ internal sealed class HostContext
         PeerLog = new BoundedLog(settings.Log, settings.Now, burst: 50, pause: 2_000_000_000);
         Inbox = new Inbox(Wake);
         Turn = new LoopTurn(Wake, Inbox);
-        Writes = new CallerEntrance(Wake, Inbox);
-        Reads = new CallerEntrance(Wake, Inbox);
+        Writes = new CallQueue(Wake, Inbox);
+        Reads = new CallQueue(Wake, Inbox);
         Metrics = new RaftMetrics(settings.Options.Name, settings.Options.DataDirectory);
     }
 
@@ -44,9 +44,9 @@ internal sealed class HostContext
     /// <summary>Who runs the loop.</summary>
     public LoopTurn Turn { get; }
 
-    public CallerEntrance Writes { get; }
+    public CallQueue Writes { get; }
 
-    public CallerEntrance Reads { get; }
+    public CallQueue Reads { get; }
 
     public RaftMetrics Metrics { get; }
 

@@ -26,7 +26,7 @@ internal sealed record HostSettings
     /// <summary>Of https peer URLs; null: this member has no certificate for members.</summary>
     public TlsFiles? Tls { get; init; }
 
-    public required LaneSettings Lanes { get; init; }
+    public required ChannelSettings Channels { get; init; }
 
     /// <summary>
     /// One deadline for all of closing, whatever hangs: half of the five seconds of N5 (connections that hang in the
@@ -41,7 +41,7 @@ internal sealed record HostSettings
 
     /// <summary>
     /// How long an empty directory listens for the members of a cluster before it forms or joins one (N6). Null:
-    /// <see cref="LaneSettings.CallLimit"/>.
+    /// <see cref="ChannelSettings.CallLimit"/>.
     /// </summary>
     public TimeSpan? ListenTime { get; init; }
 

@@ -5,7 +5,7 @@ namespace Loom.Raft.Host;
 
 /// <summary>
 /// What has happened and the loop has not seen. Bounded in bytes and events (P5): callers are refused, receiving
-/// threads wait (TCP passes that on to the peer), and the host's own few events (flushes, applied batches, lanes)
+/// threads wait (TCP passes that on to the peer), and the host's own few events (flushes, applied batches, channels)
 /// always enter, because the loop cannot go on without them.
 /// </summary>
 internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int maxEvents = 128 * 1024)
@@ -32,7 +32,7 @@ internal sealed class Inbox(Signal signal, long maxBytes = 64 * 1024 * 1024, int
         return true;
     }
 
-    /// <summary>As <see cref="TryPost"/>, but the loop is not woken: <see cref="CallerEntrance"/> sees to that.</summary>
+    /// <summary>As <see cref="TryPost"/>, but the loop is not woken: <see cref="CallQueue"/> sees to that.</summary>
     public bool TryAdd(ReplicaEvent happened, long size)
     {
         lock (gate)

@@ -49,7 +49,7 @@ internal sealed class MemberPeers
             {
                 Guide = guide,
             },
-            peer => Transport!.IsUp(peer, LaneKind.Control),
+            peer => Transport!.IsUp(peer, ChannelKind.Control),
             context.Wake,
             context.PeerLog
         );
@@ -102,12 +102,12 @@ internal sealed class MemberPeers
         for (int i = 0; i < configuration.Members.Count && i < 64; i++)
         {
             MemberId id = configuration.Members[i].Id;
-            heard |= id == self.Id || Transport.IsUp(id, LaneKind.Control) ? 1UL << i : 0;
+            heard |= id == self.Id || Transport.IsUp(id, ChannelKind.Control) ? 1UL << i : 0;
         }
         return heard;
     }
 
-    /// <summary>The answer to a change of the members that its addressee is too old to know; null: it knows it.</summary>
+    /// <summary>The response to a change of the members that its addressee is too old to know; null: it knows it.</summary>
     public ForwardChangeOutcome? RefusalOf(ForwardChange change)
     {
         int version = Formation.VersionWith(change.To);
@@ -156,7 +156,7 @@ internal sealed class MemberPeers
         };
     }
 
-    private Standing StandingOf(RecoveredLog? log)
+    private LocalMemberState StandingOf(RecoveredLog? log)
     {
         RaftNodeOptions options = context.Options;
         // A restored directory has its list, as one that has agreed to a proposal: the flags count no more.
@@ -165,7 +165,7 @@ internal sealed class MemberPeers
             && !directory.Identity.IsFormed
             && directory.Proposal is null
             && directory.Restored is null;
-        Standing standing = new(self, [.. options.AdvertiseClientUrls])
+        LocalMemberState localState = new(self, [.. options.AdvertiseClientUrls])
         {
             Seeking = directory.Damage is not null || joinOnly,
             Listens = HasPort,
@@ -174,14 +174,14 @@ internal sealed class MemberPeers
         };
         if (log is null)
         {
-            return standing;
+            return localState;
         }
         PeerMemory memory = directory.ReadPeers(out string? trouble);
         if (trouble is not null)
         {
             context.Log.LogWarning(RaftEvents.PeerMemoryDamaged, "{Problem}", trouble);
         }
-        return standing with
+        return localState with
         {
             Configurations = log.Configurations,
             Commit = log.CommitHint,
@@ -255,7 +255,7 @@ internal sealed class MemberPeers
             Listened,
             options.TestPeerDelays,
             settings.Seed,
-            new TransportContext(settings.Lanes, Formation, events, settings.Now, context.PeerLog, settings.Tls)
+            new TransportContext(settings.Channels, Formation, events, settings.Now, context.PeerLog, settings.Tls)
         );
     }
 }

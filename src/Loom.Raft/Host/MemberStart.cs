@@ -15,7 +15,7 @@ namespace Loom.Raft.Host;
 /// </summary>
 internal sealed class MemberStart : IDisposable
 {
-    private const long LookInterval = 50_000_000;
+    private const long TickInterval = 50_000_000;
 
     private readonly HostContext context;
     private readonly ILogger log;
@@ -64,7 +64,7 @@ internal sealed class MemberStart : IDisposable
     public string Token => directory.Identity.Token;
 
     /// <summary>How long an empty directory listens before it decides anything (N6), in ns.</summary>
-    public long ListenTime => context.Settings.ListenTime?.Ticks * 100 ?? context.Settings.Lanes.CallLimit;
+    public long ListenTime => context.Settings.ListenTime?.Ticks * 100 ?? context.Settings.Channels.CallLimit;
 
     private bool IsListedAlone => context.Options.InitialCluster.Count <= 1;
 
@@ -136,7 +136,7 @@ internal sealed class MemberStart : IDisposable
             {
                 context.PeerLog.LogInformation(RaftEvents.Forming, "Forming: {Problem}", said = obstacle);
             }
-            _ = context.Wake.Wait(isListening ? LookInterval : 1_000_000_000);
+            _ = context.Wake.Wait(isListening ? TickInterval : 1_000_000_000);
         }
         return null;
     }
@@ -165,7 +165,7 @@ internal sealed class MemberStart : IDisposable
     {
         while (peers.HasPort && Listen())
         {
-            Look(cancellationToken);
+            Check(cancellationToken);
         }
         if (peers.Formation.Decided is { } decided)
         {
@@ -188,7 +188,7 @@ internal sealed class MemberStart : IDisposable
         long until = context.Now() + context.Options.ElectionTimeout.Ticks * 100;
         while (formation.Accusation is null && !formation.AnsweredByAll && context.Now() < until)
         {
-            Look(cancellationToken);
+            Check(cancellationToken);
         }
         if (formation.Accusation is not { } what)
         {
@@ -234,7 +234,7 @@ internal sealed class MemberStart : IDisposable
                     $"It cannot be filled from the others: {peers.Formation.Problem}.{RecoveryAdvice()}"
                 );
             }
-            Look(cancellationToken);
+            Check(cancellationToken);
         }
         string aside = directory.SetAside();
         log.LogWarning(
@@ -282,14 +282,14 @@ internal sealed class MemberStart : IDisposable
         listenUntil = context.Now() + ListenTime;
     }
 
-    private void Look(CancellationToken cancellationToken)
+    private void Check(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         if (context.Inbox.Failure() is { } failure)
         {
             throw CallErrors.Failed(failure, WriteOutcome.NotApplied);
         }
-        _ = context.Wake.Wait(LookInterval);
+        _ = context.Wake.Wait(TickInterval);
     }
 
     private RecoveredLog Form(Configuration initial)

@@ -24,8 +24,8 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     private readonly long closeLimit;
     private readonly MemberStart start;
     private readonly Thread loop;
-    private readonly Answerers answerers = new();
-    private readonly PeerQuestions peerQuestions;
+    private readonly RpcHandlers handlers = new();
+    private readonly PeerRpc peerRpc;
 
     /// <summary>Null until the cluster has formed and this member has opened its state.</summary>
     private volatile RunningReplica? running;
@@ -51,17 +51,13 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             context.Metrics.Dispose();
             throw;
         }
-        peerQuestions = new PeerQuestions(() => start.Peers.Transport);
-        Questions = new MemberQuestions(
-            answerers,
-            () => (Board.Status.MemberId, Board.Configuration),
-            peerQuestions.AskAsync
-        );
+        peerRpc = new PeerRpc(() => start.Peers.Transport);
+        Rpc = new MemberRpc(handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
     }
 
     public StatusBoard Board => start.Board;
 
-    public MemberQuestions Questions { get; }
+    public MemberRpc Rpc { get; }
 
     public WaitingCalls Calls { get; } = new();
 
@@ -143,16 +139,16 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
 
     void IPeerEvents.ProcessDied(MemberId peer) => Post(new PeerDied(peer));
 
-    void IPeerEvents.LaneChanged(MemberId peer, LaneKind lane, bool up)
+    void IPeerEvents.ChannelChanged(MemberId peer, ChannelKind channel, bool up)
     {
-        PeerLane kind = lane == LaneKind.Control ? PeerLane.Control : PeerLane.Forward;
+        PeerChannel kind = channel == ChannelKind.Control ? PeerChannel.Control : PeerChannel.Forward;
         Post(up ? new PeerConnected(peer, kind) : new PeerDisconnected(peer, kind));
     }
 
     // A member that still opens its state has none to give.
     void IPeerEvents.Serve(BulkConnection connection) => running?.Snapshots.Serve(connection);
 
-    void IPeerEvents.Answer(BulkConnection connection) => answerers.Serve(connection);
+    void IPeerEvents.Respond(BulkConnection connection) => handlers.Serve(connection);
 
     void IPeerEvents.Failed(Exception error) => Post(new HostFailed(error));
 
@@ -184,7 +180,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
             CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
         );
-        peerQuestions.Dispose();
+        peerRpc.Dispose();
         // Whatever the loop does: no other member shall take this one for alive, and its port is free for the next one.
         start.Peers.Transport.Dispose();
         Board.Publish(

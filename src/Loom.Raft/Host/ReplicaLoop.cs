@@ -19,7 +19,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
     private readonly ILogger log = context.Log;
     private readonly ReplicaCore replica = running.Replica;
     private readonly StatusBoard board = running.Board;
-    private readonly MembershipDuties duties = new(context, running, new AutopilotDuty(context.Options));
+    private readonly MembershipTasks maintenance = new(context, running, new AutopilotTask(context.Options));
     private List<ReplicaEvent> spare = [];
     private long statusAt;
     private long dueSince;
@@ -45,7 +45,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         // The flag may have come before Closing was taken: it is that step which tells every caller what is known of
         // its write (P3).
         ReplicaEffects effects = replica.Step(now(), CollectionsMarshal.AsSpan(context.Inbox.TakeAll(spare)));
-        CallAnswers.GiveAll(effects);
+        CallCompletion.GiveAll(effects);
         Discard(effects);
     }
 
@@ -135,12 +135,12 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         }
         // Before anyone is answered: a caller that reads the status finds its own write in it.
         Publish(effects, at);
-        running.History.Look(at);
-        CallAnswers.GiveAll(effects, running.History, at);
-        duties.Run(at);
+        running.History.Tick(at);
+        CallCompletion.GiveAll(effects, running.History, at);
+        maintenance.Run(at);
     }
 
-    /// <summary>An older leader would take a message that it does not know for damage: its answer is given here.</summary>
+    /// <summary>An older leader would take a message that it does not know for damage: its response is given here.</summary>
     private void Send(ForwardMessage message)
     {
         if (message is ForwardChange change && running.Peers.RefusalOf(change) is { } refusal)
@@ -167,7 +167,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
     }
 
     /// <summary>Each change once: the member looks well otherwise.</summary>
-    private void SayPause(string what, string? before, string? now)
+    private void LogPause(string what, string? before, string? now)
     {
         if (before is null && now is not null)
         {
@@ -199,10 +199,10 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         }
         statusAt = at + StatusInterval;
         Configuration configuration = replica.Core.Configuration;
-        duties.Tell(configuration);
+        maintenance.Tell(configuration);
         RaftNodeStatus status = replica.CaptureStatus();
-        SayPause("log", last.LogPause, status.LogPause);
-        SayPause("state machine", last.ApplyPause, status.ApplyPause);
+        LogPause("log", last.LogPause, status.LogPause);
+        LogPause("state machine", last.ApplyPause, status.ApplyPause);
         board.Publish(status, configuration);
     }
 

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Host;
 
 /// <summary>
-/// Joins a replica with its snapshots (S4). It gives the replica's state to each peer that dials a bulk lane, on the
+/// Joins a replica with its snapshots (S4). It gives the replica's state to each peer that dials a bulk channel, on the
 /// connections' threads. It fetches a snapshot, on a thread of its own, while the loop says that one is needed.
 /// Its requests to the loop go through the inbox.
 /// </summary>

@@ -35,20 +35,20 @@ internal sealed class StateCaptures(ReplicaHost host, RaftNodeOptions options)
     /// </summary>
     private async Task<CapturedSnapshot> AskAsync(CancellationToken cancellationToken)
     {
-        TaskCompletionSource<CapturedSnapshot> answer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using CancellationTokenSource patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        patience.CancelAfter(options.RequestTimeout);
-        using CancellationTokenRegistration gone = patience.Token.UnsafeRegister(
-            _ => answer.TrySetException(CallErrors.Of(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied)),
+        TaskCompletionSource<CapturedSnapshot> response = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(options.RequestTimeout);
+        using CancellationTokenRegistration gone = timeout.Token.UnsafeRegister(
+            _ => response.TrySetException(CallErrors.Of(RaftErrorCode.DeadlineExceeded, WriteOutcome.NotApplied)),
             null
         );
         CaptureRequested request = new(captured =>
         {
             if (captured is null)
             {
-                _ = answer.TrySetException(NotCaptured());
+                _ = response.TrySetException(NotCaptured());
             }
-            else if (!answer.TrySetResult(captured))
+            else if (!response.TrySetResult(captured))
             {
                 captured.State.Dispose();
             }
@@ -57,7 +57,7 @@ internal sealed class StateCaptures(ReplicaHost host, RaftNodeOptions options)
         {
             throw host.Refusal();
         }
-        return await answer.Task.ConfigureAwait(false);
+        return await response.Task.ConfigureAwait(false);
     }
 
     private RaftException NotCaptured() =>

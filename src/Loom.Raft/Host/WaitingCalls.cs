@@ -1,6 +1,6 @@
 namespace Loom.Raft.Host;
 
-/// <summary>The callers that wait for an answer of the loop.</summary>
+/// <summary>The callers that wait for a response of the loop.</summary>
 internal sealed class WaitingCalls
 {
     /// <summary>Transfers that may be unanswered (P5); one more is refused.</summary>

@@ -11,7 +11,7 @@ namespace Loom.Raft.Model;
 /// <remarks>
 /// An id is a hash of token and name, so that all members know the initial configuration's order and quorums before
 /// they have heard each other. E1 asks that an id belongs to one life of one directory: that is kept by the
-/// incarnation, which is random, flushed before the first answer, and pinned in the configuration;
+/// incarnation, which is random, flushed before the first response, and pinned in the configuration;
 /// a member that comes back with an emptied directory has the id but not the incarnation; it joins under another id,
 /// which is a hash of the incarnation too. Client URLs are not part of it:
 /// they may change between two starts, so the leader adds them by an entry of its own once it has heard them.
@@ -51,10 +51,10 @@ internal static class InitialConfiguration
             options.InitialCluster.Count > 0
                 ? options.InitialCluster
                 : [new InitialMember(options.Name, options.Datacenter ?? options.Name, MemberRole.Voter, [])];
-        List<string> faults = Faults(listed, options);
-        if (faults.Count > 0)
+        List<string> errors = Errors(listed, options);
+        if (errors.Count > 0)
         {
-            throw Cannot(string.Join(" ", faults));
+            throw Cannot(string.Join(" ", errors));
         }
         Member[] members =
         [
@@ -92,9 +92,9 @@ internal static class InitialConfiguration
     }
 
     /// <summary>How the list contradicts itself or the other options, as sentences that name the fix.</summary>
-    public static List<string> Faults(IReadOnlyList<InitialMember> listed, RaftNodeOptions options)
+    public static List<string> Errors(IReadOnlyList<InitialMember> listed, RaftNodeOptions options)
     {
-        List<string> faults = [];
+        List<string> errors = [];
         if (
             options.PlacementGoal == PlacementGoal.TwoDatacenters
             && listed
@@ -104,24 +104,24 @@ internal static class InitialConfiguration
                 .Count() < 2
         )
         {
-            faults.Add(
+            errors.Add(
                 "PlacementGoal is TwoDatacenters, and not two datacenters have a voter: put a voter into another one, or use Majority."
             );
         }
         InitialMember? self = listed.FirstOrDefault(m => m.Name == options.Name);
         if (self is null)
         {
-            faults.Add(
+            errors.Add(
                 $"InitialCluster does not name this member '{options.Name}', it lists {string.Join(", ", listed.Select(m => m.Name))}: set Name to one of these, or add this member to the list on every member."
             );
         }
         else if (options.Datacenter is { } datacenter && datacenter != self.Datacenter)
         {
-            faults.Add(
+            errors.Add(
                 $"Datacenter is '{datacenter}', but InitialCluster says '{self.Datacenter}' for '{self.Name}': make them agree."
             );
         }
-        faults.AddRange(
+        errors.AddRange(
             listed
                 .GroupBy(m => m.Name, StringComparer.Ordinal)
                 .Where(g => g.Count() > 1)
@@ -129,20 +129,20 @@ internal static class InitialConfiguration
         );
         if (listed.Count > 1)
         {
-            faults.AddRange(
+            errors.AddRange(
                 listed
                     .Where(m => m.PeerUrls.Count == 0)
                     .Select(m => $"InitialCluster gives '{m.Name}' no peer URL: add one such as http://10.0.0.1:2380.")
             );
         }
-        faults.AddRange(
+        errors.AddRange(
             listed
                 .SelectMany(m => m.PeerUrls)
                 .GroupBy(u => u, StringComparer.Ordinal)
                 .Where(g => g.Count() > 1)
                 .Select(g => $"InitialCluster gives the peer URL {g.Key} to two members: each has its own.")
         );
-        faults.AddRange(
+        errors.AddRange(
             listed
                 .Where(m => m.Role is not (MemberRole.Voter or MemberRole.Standby))
                 .Select(m =>
@@ -151,9 +151,9 @@ internal static class InitialConfiguration
         );
         if (listed.All(m => m.Role != MemberRole.Voter))
         {
-            faults.Add("InitialCluster holds no voter: at least one member must vote.");
+            errors.Add("InitialCluster holds no voter: at least one member must vote.");
         }
-        return faults;
+        return errors;
     }
 
     /// <summary>Hash of the list alone: the same before and after the incarnations are known.</summary>

@@ -2,7 +2,7 @@ namespace Loom.Raft;
 
 /// <summary>What this replica knows of a peer.</summary>
 /// <param name="Id">The peer.</param>
-/// <param name="Connected">Its control lane is up.</param>
+/// <param name="Connected">Its control channel is up.</param>
 /// <param name="Match">On the leader: index known durable there; elsewhere 0.</param>
 /// <param name="RttMilliseconds">Smoothed round-trip time, or NaN.</param>
 /// <param name="Suspicion">Phi of the accrual failure detector; 0 when never heard.</param>

@@ -3,7 +3,7 @@ namespace Loom.Raft;
 /// <summary>Answer to a proposal.</summary>
 /// <param name="Index">Index of its entry.</param>
 /// <param name="Outcome">The replicated outcome.</param>
-/// <param name="Result">The machine's full answer, or null when <paramref name="Deduplicated"/>.</param>
+/// <param name="Result">The machine's full response, or null when <paramref name="Deduplicated"/>.</param>
 /// <param name="Deduplicated">A retry met its own first application: reads of the transaction are gone (P2).</param>
 public readonly record struct ProposalResult(long Index, Outcome Outcome, object? Result, bool Deduplicated)
 {

@@ -98,7 +98,7 @@ public sealed class RaftNodeOptions
     /// vote again once it has been back for ten times as long. 0: votes never move by themselves. Default 30 s; 0, or at
     /// least 1 s.
     /// </summary>
-    public TimeSpan AutopilotPatience { get; set; } = RaftOptionTable.AutopilotPatience.Default;
+    public TimeSpan AutopilotFailoverDelay { get; set; } = RaftOptionTable.AutopilotFailoverDelay.Default;
 
     /// <summary>
     /// Datacenters in which the leader should stand, the best first; the same on every member. The leader hands over
@@ -122,10 +122,10 @@ public sealed class RaftNodeOptions
     /// same, but looks at <see cref="InitialCluster"/>
     /// only when it forms one.
     /// </summary>
-    public IReadOnlyList<string> Faults() =>
+    public IReadOnlyList<string> Errors() =>
         InitialCluster.Count == 0
-            ? RaftNodeOptionsCheck.Faults(this)
-            : [.. RaftNodeOptionsCheck.Faults(this), .. InitialConfiguration.Faults(InitialCluster, this)];
+            ? RaftNodeOptionsCheck.Errors(this)
+            : [.. RaftNodeOptionsCheck.Errors(this), .. InitialConfiguration.Errors(InitialCluster, this)];
 
     /// <summary>A copy that later changes of this object do not reach.</summary>
     internal RaftNodeOptions Copy()

@@ -10,12 +10,12 @@ internal static class RaftNodeOptionsCheck
 {
     public static RaftNodeOptions CopyAndValidate(RaftNodeOptions options)
     {
-        List<string> faults = Faults(options);
-        return faults.Count == 0
+        List<string> errors = Errors(options);
+        return errors.Count == 0
             ? options.Copy()
             : throw new RaftException(
                 RaftErrorCode.CannotOpen,
-                "The options cannot be used. " + string.Join(" ", faults)
+                "The options cannot be used. " + string.Join(" ", errors)
             );
     }
 
@@ -23,21 +23,21 @@ internal static class RaftNodeOptionsCheck
     /// Faults of the single settings; those of the list of members are in
     /// <see cref="Model.InitialConfiguration"/>, because a used directory ignores the list (N5).
     /// </summary>
-    public static List<string> Faults(RaftNodeOptions options) =>
+    public static List<string> Errors(RaftNodeOptions options) =>
         [
-            .. FaultsOfTexts(options),
-            .. FaultsOfTls(options),
-            .. RaftOptionTable.HeartbeatInterval.Faults(options.HeartbeatInterval),
-            .. FaultsOfElection(options.ElectionTimeout, options.HeartbeatInterval),
-            .. RaftOptionTable.RequestTimeout.Faults(options.RequestTimeout),
-            .. RaftOptionTable.AutopilotPatience.Faults(options.AutopilotPatience),
-            .. RaftOptionTable.MaxProposalBytes.Faults(options.MaxProposalBytes),
-            .. RaftOptionTable.SnapshotCount.Faults(options.SnapshotCount),
-            .. RaftOptionTable.SnapshotCatchUpEntries.Faults(options.SnapshotCatchUpEntries),
-            .. RaftOptionTable.SnapshotBytesPerSecond.Faults(options.SnapshotBytesPerSecond),
+            .. TextErrors(options),
+            .. TlsErrors(options),
+            .. RaftOptionTable.HeartbeatInterval.Errors(options.HeartbeatInterval),
+            .. ElectionErrors(options.ElectionTimeout, options.HeartbeatInterval),
+            .. RaftOptionTable.RequestTimeout.Errors(options.RequestTimeout),
+            .. RaftOptionTable.AutopilotFailoverDelay.Errors(options.AutopilotFailoverDelay),
+            .. RaftOptionTable.MaxProposalBytes.Errors(options.MaxProposalBytes),
+            .. RaftOptionTable.SnapshotCount.Errors(options.SnapshotCount),
+            .. RaftOptionTable.SnapshotCatchUpEntries.Errors(options.SnapshotCatchUpEntries),
+            .. RaftOptionTable.SnapshotBytesPerSecond.Errors(options.SnapshotBytesPerSecond),
         ];
 
-    private static IEnumerable<string> FaultsOfTexts(RaftNodeOptions options)
+    private static IEnumerable<string> TextErrors(RaftNodeOptions options)
     {
         if (string.IsNullOrWhiteSpace(options.Name))
         {
@@ -53,7 +53,7 @@ internal static class RaftNodeOptionsCheck
         }
     }
 
-    private static IEnumerable<string> FaultsOfTls(RaftNodeOptions options)
+    private static IEnumerable<string> TlsErrors(RaftNodeOptions options)
     {
         if (options.PeerTls is { } tls && (tls.CertificateFile.Length == 0 || tls.KeyFile.Length == 0))
         {
@@ -80,12 +80,12 @@ internal static class RaftNodeOptionsCheck
         }
     }
 
-    private static IEnumerable<string> FaultsOfElection(TimeSpan timeout, TimeSpan heartbeat)
+    private static IEnumerable<string> ElectionErrors(TimeSpan timeout, TimeSpan heartbeat)
     {
         const int Heartbeats = RaftOptionTable.HeartbeatsInElectionTimeout;
-        IEnumerable<string> faults = RaftOptionTable.ElectionTimeout.Faults(timeout);
-        return faults.Any() || timeout >= Heartbeats * heartbeat
-            ? faults
+        IEnumerable<string> errors = RaftOptionTable.ElectionTimeout.Errors(timeout);
+        return errors.Any() || timeout >= Heartbeats * heartbeat
+            ? errors
             :
             [
                 $"ElectionTimeout is {OptionText.Duration(timeout)}: use at least {Heartbeats} heartbeats ({OptionText.Duration(Heartbeats * heartbeat)}).",

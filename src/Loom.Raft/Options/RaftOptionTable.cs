@@ -80,9 +80,9 @@ internal static class RaftOptionTable
             IsPositive = true,
         };
 
-    public static RangeOption<TimeSpan> AutopilotPatience { get; } =
+    public static RangeOption<TimeSpan> AutopilotFailoverDelay { get; } =
         new(
-            nameof(AutopilotPatience),
+            nameof(AutopilotFailoverDelay),
             TimeSpan.FromSeconds(30),
             OptionText.Duration,
             "silence of a voter after which a standby gets its vote; 0: votes never move by themselves"

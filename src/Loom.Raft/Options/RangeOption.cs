@@ -40,7 +40,7 @@ internal sealed record RangeOption<T>(string Name, T Default, Func<T, string> Wr
     public bool IsTooLarge(T value) => Most is { } most && value.CompareTo(most) > 0;
 
     /// <summary>A sentence that names the option and the fix; none when the value is allowed.</summary>
-    public IEnumerable<string> Faults(T value) =>
+    public IEnumerable<string> Errors(T value) =>
         IsTooSmall(value) || IsTooLarge(value)
             ? [$"{Name} is {Write(value)}: use {Bounds}; the default is {DefaultText}."]
             : [];

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace Loom.Raft.Platform;
 
 /// <summary>
-/// Wakes one sleeping thread: an auto-reset event with one waiter. Between a put and its answer lie about ten thread
+/// Wakes one sleeping thread: an auto-reset event with one waiter. Between a put and its response lie about ten thread
 /// hops on the members' machines, so the wake-up is a bare futex on Linux: its timeout is in nanoseconds (the test
 /// delays of the demo's WAN need better than a millisecond), and a set without a sleeper is one interlocked exchange.
 /// Elsewhere a monitor does the same.

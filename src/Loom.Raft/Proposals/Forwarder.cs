@@ -124,13 +124,13 @@ internal sealed class Forwarder
         return items;
     }
 
-    /// <summary>The core's answer to one that was proposed here. True: refused.</summary>
-    public bool AnsweredHere(Pending pending, in ProposalAnswer answer)
+    /// <summary>The core's response to one that was proposed here. True: refused.</summary>
+    public bool AnsweredHere(Pending pending, in ProposalResponse response)
     {
-        if (answer.Refusal == ProposalRefusal.None)
+        if (response.Refusal == ProposalRefusal.None)
         {
             Set(pending, PendingState.Appended);
-            pending.ReceiptForNewest(answer.Index, answer.Term);
+            pending.ReceiptForNewest(response.Index, response.Term);
             return false;
         }
 
@@ -142,19 +142,19 @@ internal sealed class Forwarder
     /// A receipt from a leader. Returns the proposal if its newest attempt was refused or turned out to be superseded,
     /// else null.
     /// </summary>
-    public Pending? Receipt(in ProposalAnswer answer)
+    public Pending? Receipt(in ProposalResponse response)
     {
-        if (!unreceipted.Remove(answer.Tag, out Pending? pending))
+        if (!unreceipted.Remove(response.Tag, out Pending? pending))
         {
             return null;
         }
 
-        if (answer.Refusal != ProposalRefusal.None)
+        if (response.Refusal != ProposalRefusal.None)
         {
-            return pending.Refused(answer.Tag) && pending.State == PendingState.Forwarded ? pending : null;
+            return pending.Refused(response.Tag) && pending.State == PendingState.Forwarded ? pending : null;
         }
 
-        if (pending.Receipt(answer.Tag, answer.Index, answer.Term) && pending.State == PendingState.Forwarded)
+        if (pending.Receipt(response.Tag, response.Index, response.Term) && pending.State == PendingState.Forwarded)
         {
             Set(pending, PendingState.Appended);
         }

@@ -11,7 +11,7 @@ internal readonly record struct SettledProposal(ProposalId Id, bool Applied, Pro
 /// <c>capacity</c> from the floor.
 /// Invariants: every number below <see cref="Floor"/> is settled; the number at the floor is not (or floor = next);
 /// next ≤ floor + capacity.
-/// It also keeps how the last <c>capacity</c> settled ones ended: a question that comes after the floor passed is
+/// It also keeps how the last <c>capacity</c> settled ones ended: a request that comes after the floor passed is
 /// answered from here, for the replicated table forgot (P1).
 /// </summary>
 internal sealed class PendingProposals(int capacity)

@@ -35,11 +35,11 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     /// A state took the place of entries that were not applied here (P3). What its sessions know is settled. What they
     /// do not know was not applied there, so it waits on.
     /// </summary>
-    public void Installed(long index, SessionInquiry inquiry, SessionAnswers answers)
+    public void Installed(long index, SessionInquiry inquiry, SessionResponses responses)
     {
-        if (answers.Opened != 0)
+        if (responses.Opened != 0)
         {
-            unsettled.Found(inquiry, answers.Opened);
+            unsettled.Found(inquiry, responses.Opened);
         }
 
         bool ended = false;
@@ -50,12 +50,12 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                 continue;
             }
 #if LOOM_MUTATIONS
-            if (Diagnostics.Mutations.On("P3-absent-in-snapshot-is-refusal") && answers.Decisions[i] is null)
+            if (Diagnostics.Mutations.On("P3-absent-in-snapshot-is-refusal") && responses.Decisions[i] is null)
             {
                 unsettled.Complete(pending, RaftErrorCode.LeaderChanged, WriteOutcome.NotApplied, default);
             }
 #endif
-            if (answers.Decisions[i] is { } decision)
+            if (responses.Decisions[i] is { } decision)
             {
                 ended |= decision.Verdict == SessionVerdict.SessionExpired;
                 Finish(pending, index, decision);

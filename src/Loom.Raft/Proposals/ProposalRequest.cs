@@ -50,7 +50,7 @@ internal sealed class ProposalRequest(
 /// <param name="Id">Its id, if it got one; with <see cref="WriteOutcome.Unknown"/> it makes a retry safe.</param>
 /// <param name="Error">0: applied here, and <paramref name="Result"/> holds.</param>
 /// <param name="Known">With an error: what is known of the write (P3).</param>
-/// <param name="Result">Index, outcome, the machine's answer.</param>
+/// <param name="Result">Index, outcome, the machine's response.</param>
 internal readonly record struct ProposalCompletion(
     ProposalRequest Request,
     ProposalId Id,

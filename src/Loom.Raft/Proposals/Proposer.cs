@@ -79,27 +79,27 @@ internal sealed class Proposer
     }
 
     /// <summary>A receipt of a leader elsewhere, or a refusal.</summary>
-    public void OnReceipt(long now, in ProposalAnswer answer)
+    public void OnReceipt(long now, in ProposalResponse response)
     {
-        if (forwarder.Receipt(answer) is { } pending)
+        if (forwarder.Receipt(response) is { } pending)
         {
-            if (answer.Refusal == ProposalRefusal.None)
+            if (response.Refusal == ProposalRefusal.None)
             {
                 Again(pending);
             }
             else
             {
-                OnRefused(now, pending, answer.Refusal);
+                OnRefused(now, pending, response.Refusal);
             }
         }
     }
 
-    /// <summary>The answer of the core here.</summary>
-    public void OnAnswerHere(long now, Pending pending, in ProposalAnswer answer)
+    /// <summary>The response of the core here.</summary>
+    public void OnResponseHere(long now, Pending pending, in ProposalResponse response)
     {
-        if (forwarder.AnsweredHere(pending, answer))
+        if (forwarder.AnsweredHere(pending, response))
         {
-            OnRefused(now, pending, answer.Refusal);
+            OnRefused(now, pending, response.Refusal);
         }
     }
 
@@ -171,7 +171,7 @@ internal sealed class Proposer
         });
     }
 
-    /// <summary>The forward lane to a peer broke: what was sent on it may have arrived or not.</summary>
+    /// <summary>The forward channel to a peer broke: what was sent on it may have arrived or not.</summary>
     public void OnDisconnected(MemberId peer)
     {
         forwarder.Disconnected(peer);
@@ -249,9 +249,9 @@ internal sealed class Proposer
     /// The state jumped to (index, term) (P3). Its sessions end the proposals that they know, and attempts whose place
     /// was passed are over.
     /// </summary>
-    public void OnJump(long index, long term, SessionInquiry inquiry, SessionAnswers answers)
+    public void OnJump(long index, long term, SessionInquiry inquiry, SessionResponses responses)
     {
-        outcomes.Installed(index, inquiry, answers);
+        outcomes.Installed(index, inquiry, responses);
         OnApplied(index);
         _ = forwarder.Committed(index, term);
         Supersede(index, term);

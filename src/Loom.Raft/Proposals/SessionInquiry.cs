@@ -11,12 +11,12 @@ namespace Loom.Raft.Proposals;
 /// <param name="Opening">The session on its way, if one is.</param>
 internal sealed record SessionInquiry(IReadOnlyList<ProposalId> Ids, SessionOwner? Opening);
 
-/// <summary>The answers.</summary>
+/// <summary>The responses.</summary>
 /// <param name="Decisions">One per id; null: not applied, keep waiting.</param>
 /// <param name="Opened">The session that was on its way, if it is open; else 0.</param>
-internal sealed record SessionAnswers(IReadOnlyList<SessionDecision?> Decisions, long Opened)
+internal sealed record SessionResponses(IReadOnlyList<SessionDecision?> Decisions, long Opened)
 {
-    public static SessionAnswers Of(SessionInquiry inquiry, SessionTable sessions)
+    public static SessionResponses Of(SessionInquiry inquiry, SessionTable sessions)
     {
         SessionDecision?[] decisions = new SessionDecision?[inquiry.Ids.Count];
         for (int i = 0; i < decisions.Length; i++)
@@ -24,6 +24,6 @@ internal sealed record SessionAnswers(IReadOnlyList<SessionDecision?> Decisions,
             decisions[i] = sessions.Find(inquiry.Ids[i]);
         }
 
-        return new SessionAnswers(decisions, inquiry.Opening is { } owner ? sessions.FindSession(owner) : 0);
+        return new SessionResponses(decisions, inquiry.Opening is { } owner ? sessions.FindSession(owner) : 0);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class AppliedState(
 )
 {
     /// <summary>When <see cref="Advance"/> is due.</summary>
-    public long NextDeadline => stateSwitch.IsUnderWay ? long.MaxValue : exchange.NextLook;
+    public long NextDeadline => stateSwitch.IsUnderWay ? long.MaxValue : exchange.NextTick;
 
     /// <summary>Hands committed entries to the applier, or the state that is to replace the present one.</summary>
     public void Advance(long now)
@@ -67,7 +67,7 @@ internal sealed class AppliedState(
         applyQueue.Jump(installed.Opened);
         checkpoints.Replace(installed.Opened);
         exchange.Forget();
-        proposer.OnJump(installed.Opened.Index, installed.Opened.Term, inquiry, installed.Answers);
+        proposer.OnJump(installed.Opened.Index, installed.Opened.Term, inquiry, installed.Responses);
         effects.StatusChanged = true;
         TellApplied(now);
     }
@@ -79,7 +79,7 @@ internal sealed class AppliedState(
     }
 
     /// <summary>
-    /// S5. While the applier switches to another state nothing is judged: what was reported is of the one that goes,
+    /// S5. While the applier switches to another state nothing is checked: what was reported is of the one that goes,
     /// and a verdict would meet the one that comes.
     /// </summary>
     private void Compare(long now)

@@ -161,7 +161,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         Observer?.Invoke(AppliedIndex, ApplyHash);
         return new SnapshotInstalled(
             new OpenedState(AppliedIndex, AppliedTerm, ClusterTime, ApplyHash, AppliedIndex, AppliedIndex),
-            SessionAnswers.Of(work.Inquiry, sessions)
+            SessionResponses.Of(work.Inquiry, sessions)
         );
     }
 
@@ -236,17 +236,17 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
 
     private bool MustApply(in Entry entry, in EnvelopeHeader header, ref Decided decision)
     {
-        SessionDecision answer = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
-        if (answer.Verdict == SessionVerdict.Wait)
+        SessionDecision response = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
+        if (response.Verdict == SessionVerdict.Wait)
         {
             // The first application stands earlier in this very batch: its outcome must be there before the repeat can
             // be answered.
             ApplyGathered();
-            answer = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
+            response = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
         }
 
-        decision.Outcome = answer.Outcome;
-        decision.Verdict = answer.Verdict switch
+        decision.Outcome = response.Outcome;
+        decision.Verdict = response.Verdict switch
         {
             SessionVerdict.Apply => ApplyVerdict.Applied,
             SessionVerdict.Repeat => ApplyVerdict.Deduplicated,
@@ -281,18 +281,18 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         }
 
         Span<CommittedEntry> entries = batch.AsSpan(0, gathered);
-        Span<ApplyResult> answers = results.AsSpan(0, gathered);
-        answers.Clear();
-        machine.ApplyBatch(entries, answers);
+        Span<ApplyResult> responses = results.AsSpan(0, gathered);
+        responses.Clear();
+        machine.ApplyBatch(entries, responses);
         for (int i = 0; i < gathered; i++)
         {
             ref Decided decision = ref decided[positions[i]];
-            decision.Outcome = answers[i].Outcome;
-            decision.Hash = answers[i].Hash;
-            decision.Result = answers[i].Result;
+            decision.Outcome = responses[i].Outcome;
+            decision.Hash = responses[i].Hash;
+            decision.Result = responses[i].Result;
             heaviest = HeaviestEntry.Of(
                 heaviest,
-                new HeaviestEntry(entries[i].Index, entries[i].Payload.Length, answers[i].Keys)
+                new HeaviestEntry(entries[i].Index, entries[i].Payload.Length, responses[i].Keys)
             );
             if (entries[i].Kind == EntryKind.Command)
             {

@@ -42,7 +42,7 @@ internal sealed record InstallWork(SnapshotManifest Manifest, IStateInstallation
 
 /// <summary>An entry of the work that this process proposed.</summary>
 /// <param name="Position">Its position in <see cref="ApplyWork.Entries"/>.</param>
-/// <param name="WantsResult">A caller still waits for the machine's full answer.</param>
+/// <param name="WantsResult">A caller still waits for the machine's full response.</param>
 internal readonly record struct LocalEntry(int Position, bool WantsResult);
 
 /// <summary>What came of an <see cref="ApplyWork"/>; a value that crosses back.</summary>

@@ -22,7 +22,7 @@ internal sealed class ConsensusDriver(
     /// <summary>The least index of a snapshot that the leader says is needed here (S4); 0: none.</summary>
     public long SnapshotNeeded { get; private set; }
 
-    /// <summary>Returns what the core said: its answers to proposals, snapshots and configurations.</summary>
+    /// <summary>Returns what the core said: its responses to proposals, snapshots and configurations.</summary>
     public Output Step(long now, RaftEvent @event)
     {
         Output output = core.Step(now, @event);
@@ -35,9 +35,9 @@ internal sealed class ConsensusDriver(
             SendFlushed(output.AfterFlush);
         }
 
-        foreach (ReadAnswer answer in output.Reads)
+        foreach (ReadResponse response in output.Reads)
         {
-            reads.OnAnswer(now, answer, applyQueue.Applied);
+            reads.OnResponse(now, response, applyQueue.Applied);
         }
 
         return output;

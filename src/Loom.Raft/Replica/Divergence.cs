@@ -27,7 +27,7 @@ internal sealed class Divergence(MemberId self)
     /// <summary>
     /// How long members that have not reported are waited for before the states are called undecided, ns.
     /// </summary>
-    public const long Patience = 10_000_000_000;
+    public const long Timeout = 10_000_000_000;
 
     /// <summary>Indexes remembered (bound): a member that is further behind is compared at its next report.</summary>
     private const int MostIndexes = 64;
@@ -43,7 +43,7 @@ internal sealed class Divergence(MemberId self)
     /// </summary>
     public long AgreedAt { get; private set; }
 
-    /// <summary>When an undecided round must be judged; long.MaxValue: never.</summary>
+    /// <summary>When an undecided round must be checked; long.MaxValue: never.</summary>
     public long Deadline => rounds.Count == 0 ? long.MaxValue : rounds.Min(r => r.Deadline);
 
     /// <summary>
@@ -69,15 +69,15 @@ internal sealed class Divergence(MemberId self)
         }
     }
 
-    /// <summary>Judges every round; rounds that are settled are forgotten.</summary>
+    /// <summary>Checks every round; rounds that are settled are forgotten.</summary>
     /// <param name="now">The monotonic clock.</param>
     /// <param name="members">All members that apply (voters and standbys).</param>
-    public DivergenceVerdict Judge(long now, IReadOnlyList<MemberId> members)
+    public DivergenceVerdict Validate(long now, IReadOnlyList<MemberId> members)
     {
         DivergenceVerdict verdict = DivergenceVerdict.None;
         for (int i = rounds.Count - 1; i >= 0; i--)
         {
-            DivergenceVerdict found = rounds[i].Judge(now, self, members, out bool settled, out bool agreed);
+            DivergenceVerdict found = rounds[i].Validate(now, self, members, out bool settled, out bool agreed);
             AgreedAt = agreed ? Math.Max(AgreedAt, rounds[i].Index) : AgreedAt;
             if (
                 found == DivergenceVerdict.Here
@@ -117,11 +117,11 @@ internal sealed class Divergence(MemberId self)
             reports.Add((member, hash));
             if (Deadline == long.MaxValue && reports.Any(r => r.Hash != hash))
             {
-                Deadline = now + Patience;
+                Deadline = now + Timeout;
             }
         }
 
-        public DivergenceVerdict Judge(
+        public DivergenceVerdict Validate(
             long now,
             MemberId self,
             IReadOnlyList<MemberId> members,

@@ -21,7 +21,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
     private volatile (MemberId Id, long Term, long Found)[] leaders = [];
 
     /// <summary>Allocates only when the leader or the members change.</summary>
-    public void Look(long now)
+    public void Tick(long now)
     {
         if ((core.Leader, core.Term) != followed)
         {
@@ -36,7 +36,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
         durable.Note(log, log.DurableIndex, now);
         if (core.Role == RaftRole.Leader)
         {
-            LookAtFollowers(now);
+            CheckFollowers(now);
         }
 
         committed.Note(log, core.Commit, now);
@@ -82,7 +82,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
         return new PositionHistory(inside, log.TermAt(inside));
     }
 
-    private void LookAtFollowers(long now)
+    private void CheckFollowers(long now)
     {
         core.Peers(peers);
         if (!AreFollowersKnown())

@@ -62,7 +62,7 @@ internal sealed class FlushPace
 
         if (news)
         {
-            Judge(now);
+            Evaluate(now);
         }
 
         return now - slowSince >= Window;
@@ -93,7 +93,7 @@ internal sealed class FlushPace
         return news;
     }
 
-    private void Judge(long now)
+    private void Evaluate(long now)
     {
         if (Median(static s => s.Flushed) is var own && own > Floor && own > Ratio * Median(static s => s.Committed))
         {

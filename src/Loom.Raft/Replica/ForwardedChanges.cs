@@ -4,7 +4,7 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// On the leader: changes of the members that other members' callers ask for. Each has one answer in a term. A question
+/// On the leader: changes of the members that other members' callers ask for. Each has one response in a term. A request
 /// that is repeated gets the same one: a caller that was refused must not find its change made after all.
 /// </summary>
 internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, ReplicaEffects effects)
@@ -18,7 +18,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     /// A member asks once in each election timeout while its caller waits. One that has not asked for so many of them
     /// has no caller any more, and a change must not be made long after its caller has gone.
     /// </summary>
-    private const int Patience = 5;
+    private const int Timeout = 5;
 
     private readonly List<Open> open = [];
     private readonly Queue<ForwardChangeOutcome> answered = [];
@@ -49,7 +49,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     /// <summary>Asks for a decision of each, in the order in which they came; null: not yet.</summary>
     public void Decide(long now, Func<ForwardChange, long, MembershipOutcome?> decide)
     {
-        _ = open.RemoveAll(o => now - o.AskedAt > Patience * options.ElectionTimeout);
+        _ = open.RemoveAll(o => now - o.AskedAt > Timeout * options.ElectionTimeout);
         for (int i = 0; i < open.Count; i++)
         {
             ForwardChange change = open[i].Message;
@@ -63,7 +63,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
             )
             {
                 open.RemoveAt(i--);
-                Answer(new ForwardChangeOutcome(options.Id, change.From, change.Term, change.Tag, outcome));
+                Respond(new ForwardChangeOutcome(options.Id, change.From, change.Term, change.Tag, outcome));
             }
         }
     }
@@ -71,7 +71,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     public void Clear() => open.Clear();
 
     /// <summary>
-    /// A question to the leader of another term may have been answered by a later leader since, and its caller, too.
+    /// A request to the leader of another term may have been answered by a later leader since, and its caller, too.
     /// </summary>
     private bool Leads(long term)
     {
@@ -84,7 +84,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
         return core.Role == RaftRole.Leader && core.Term == term;
     }
 
-    private void Answer(ForwardChangeOutcome outcome)
+    private void Respond(ForwardChangeOutcome outcome)
     {
         effects.Forward.Add(outcome);
         answered.Enqueue(outcome);

@@ -34,11 +34,11 @@ internal sealed class LeaderIntake(
             return;
         }
 
-        if (Gather(out ProposalAnswer[][] receipts) is { } propose)
+        if (Gather(out ProposalResponse[][] receipts) is { } propose)
         {
-            foreach (ProposalAnswer answer in consensus.Step(now, propose).Proposals)
+            foreach (ProposalResponse response in consensus.Step(now, propose).Proposals)
             {
-                Answer(now, answer, receipts);
+                Respond(now, response, receipts);
             }
         }
 
@@ -46,21 +46,21 @@ internal sealed class LeaderIntake(
     }
 
     /// <summary>What to propose; the tag of each is its position. Null if there is nothing.</summary>
-    private Propose? Gather(out ProposalAnswer[][] receipts)
+    private Propose? Gather(out ProposalResponse[][] receipts)
     {
         items.Clear();
         origins.Clear();
         senders.Clear();
-        receipts = forwarded.Count == 0 ? [] : new ProposalAnswer[forwarded.Count][];
+        receipts = forwarded.Count == 0 ? [] : new ProposalResponse[forwarded.Count][];
         for (int m = 0; m < forwarded.Count; m++)
         {
             IReadOnlyList<ProposalItem> bodies = forwarded[m].Items;
             origin.Add(forwarded[m].From, bodies.Count);
             senders.Add(forwarded[m].From);
-            receipts[m] = new ProposalAnswer[bodies.Count];
+            receipts[m] = new ProposalResponse[bodies.Count];
             for (int i = 0; i < bodies.Count; i++)
             {
-                receipts[m][i] = new ProposalAnswer(bodies[i].Tag, ProposalRefusal.Invalid, 0, 0);
+                receipts[m][i] = new ProposalResponse(bodies[i].Tag, ProposalRefusal.Invalid, 0, 0);
                 if (Envelope.Verify(bodies[i].Kind, bodies[i].Body.Span, out _))
                 {
                     items.Add(new ProposalItem((ulong)items.Count, bodies[i].Kind, bodies[i].Body));
@@ -78,23 +78,23 @@ internal sealed class LeaderIntake(
         return items.Count == 0 ? null : new Propose(items) { Senders = senders };
     }
 
-    /// <summary>Takes one answer of the core.</summary>
-    private void Answer(long now, in ProposalAnswer answer, ProposalAnswer[][] receipts)
+    /// <summary>Takes one response of the core.</summary>
+    private void Respond(long now, in ProposalResponse response, ProposalResponse[][] receipts)
     {
-        int item = (int)answer.Tag;
+        int item = (int)response.Tag;
         if (item < origins.Count)
         {
             (int message, int position) = origins[item];
-            receipts[message][position] = answer with { Tag = receipts[message][position].Tag };
+            receipts[message][position] = response with { Tag = receipts[message][position].Tag };
         }
         else
         {
-            proposer.OnAnswerHere(now, Local[item - origins.Count], answer);
+            proposer.OnResponseHere(now, Local[item - origins.Count], response);
         }
     }
 
     /// <summary>Sends the receipts and forgets.</summary>
-    private void Finish(ProposalAnswer[][] receipts)
+    private void Finish(ProposalResponse[][] receipts)
     {
         for (int m = 0; m < receipts.Length; m++)
         {

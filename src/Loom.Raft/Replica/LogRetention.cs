@@ -16,7 +16,7 @@ namespace Loom.Raft.Replica;
 internal sealed class LogRetention(ReplicaOptions options)
 {
     /// <summary>A member that is silent for longer is not waited for.</summary>
-    private long Patience => 10 * options.ElectionTimeout;
+    private long Timeout => 10 * options.ElectionTimeout;
 
     /// <summary>The index up to which entries may leave; the log's base if none may.</summary>
     /// <param name="now">The monotonic clock.</param>
@@ -44,7 +44,7 @@ internal sealed class LogRetention(ReplicaOptions options)
         long limit = Math.Min(previous, Tail(previous, applied, log));
         for (int i = 0; i < peers.Count; i++)
         {
-            if (now - peers[i].LastHeard <= Patience && !peers[i].NeedsSnapshot)
+            if (now - peers[i].LastHeard <= Timeout && !peers[i].NeedsSnapshot)
             {
                 // Of one that is still probed nothing is known yet: it may need everything.
                 limit = Keep(

@@ -35,13 +35,13 @@ internal sealed class MembershipRequests(
 
     // Not from one on: the leader may still work on what a former process of this member has asked for.
     private ulong lastTag = FirstTag(options);
-    private long lookAt;
+    private long tickAt;
 
     /// <summary>Connected members that are too old for such changes: if one of them led, it would not know how to end them.</summary>
     public IReadOnlyList<OlderMember> OlderMembers { get; set; } = [];
 
     /// <summary>When to look again; long.MaxValue: nothing is under way.</summary>
-    public long NextDeadline => callers.Count == 0 && forwarded.AreNone ? long.MaxValue : lookAt;
+    public long NextDeadline => callers.Count == 0 && forwarded.AreNone ? long.MaxValue : tickAt;
 
     /// <summary>A caller on this member. It has made sure that this replica knows the newest configuration.</summary>
     public void Submit(long now, MembershipRequest request, RaftErrorCode refusal)
@@ -67,14 +67,14 @@ internal sealed class MembershipRequests(
         }
 
         callers.Add(new Pending(request, ++lastTag, committed.Index));
-        lookAt = now;
+        tickAt = now;
     }
 
     /// <summary>Another member's caller, here on the leader.</summary>
     public void Take(long now, ForwardChange message)
     {
         forwarded.Take(now, message);
-        lookAt = now;
+        tickAt = now;
     }
 
     /// <summary>The leader has ended what was sent to it.</summary>
@@ -100,7 +100,7 @@ internal sealed class MembershipRequests(
         }
 
         pending.Outcome = message.Outcome;
-        lookAt = now;
+        tickAt = now;
     }
 
     /// <summary>After every step.</summary>
@@ -113,7 +113,7 @@ internal sealed class MembershipRequests(
             return;
         }
 
-        lookAt = now + options.HeartbeatInterval;
+        tickAt = now + options.HeartbeatInterval;
         forwarded.Decide(now, (message, takenAt) => Decide(now, message.Change, message.Since, takenAt));
         for (int i = callers.Count - 1; i >= 0; i--)
         {
@@ -261,7 +261,7 @@ internal sealed class MembershipRequests(
         return Decide(now, pending.Request.Change, pending.Since, pending.AskedAt);
     }
 
-    /// <summary>To the leader, and once more where no answer comes.</summary>
+    /// <summary>To the leader, and once more where no response comes.</summary>
     private MembershipOutcome? Ask(long now, Pending pending)
     {
         if (!core.Leader.IsNone && (pending.AskedIn != core.Term || now >= pending.AskAgainAt))
@@ -308,7 +308,7 @@ internal sealed class MembershipRequests(
 
         public MembershipOutcome? Outcome { get; set; }
 
-        /// <summary>The term whose leader was asked last. Answers of others do not count any more.</summary>
+        /// <summary>The term whose leader was asked last. Responses of others do not count any more.</summary>
         public long AskedIn
         {
             get;

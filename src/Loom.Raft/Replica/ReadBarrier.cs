@@ -9,7 +9,7 @@ namespace Loom.Raft.Replica;
 /// request that arrives after the round was asked joins the next one, because the read index of the running one may be
 /// older than a write that this request must see. Then it waits for apply.
 /// Refused or silent rounds are asked again, under a new context, until each request's own deadline. That does not void
-/// the earlier round: its late answer serves the requests that were in it.
+/// the earlier round: its late response serves the requests that were in it.
 /// Bound: <see cref="ReplicaOptions.MaxWaitingReads"/> → Overloaded.
 /// </summary>
 internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> completions)
@@ -35,7 +35,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>When <see cref="Sweep"/> is due.</summary>
     public long SweepAt { get; private set; } = long.MaxValue;
 
-    /// <summary>A round is out. Requests that come now wait for its answer.</summary>
+    /// <summary>A round is out. Requests that come now wait for its response.</summary>
     public bool IsAsking => outstanding;
 
     public void Submit(long now, ReadRequest request, RaftErrorCode gate)
@@ -89,11 +89,11 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         return context;
     }
 
-    /// <summary>An answer of the core. It serves no request that came after its round was asked.</summary>
-    public void OnAnswer(long now, in ReadAnswer answer, long applied)
+    /// <summary>A response of the core. It serves no request that came after its round was asked.</summary>
+    public void OnResponse(long now, in ReadResponse response, long applied)
     {
-        bool isNewest = answer.Context == context;
-        if (answer.Index < 0)
+        bool isNewest = response.Context == context;
+        if (response.Index < 0)
         {
             if (isNewest && outstanding)
             {
@@ -104,7 +104,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
 
         outstanding &= !isNewest;
-        int served = ServedBy(answer.Context);
+        int served = ServedBy(response.Context);
         if (served == 0)
         {
             return;
@@ -114,7 +114,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         (asked, spare) = (spare, []);
         asked.AddRange(CollectionsMarshal.AsSpan(round)[served..]);
         round.RemoveRange(served, round.Count - served);
-        long index = answer.Index;
+        long index = response.Index;
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("R1-no-wait-for-apply"))
         {
@@ -186,7 +186,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         SweepAt = Math.Min(SweepAt, at);
     }
 
-    /// <summary>Checks the deadlines, and asks again if a round stays without an answer.</summary>
+    /// <summary>Checks the deadlines, and asks again if a round stays without a response.</summary>
     public void Sweep(long now, RaftErrorCode expired)
     {
         SweepAt = long.MaxValue;

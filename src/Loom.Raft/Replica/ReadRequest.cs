@@ -9,7 +9,7 @@ internal sealed class ReadRequest(long deadline, object? caller = null)
 
     public object? Caller { get; } = caller;
 
-    /// <summary>The first round that was asked after this request had come. Its answer serves it, and any later one.</summary>
+    /// <summary>The first round that was asked after this request had come. Its response serves it, and any later one.</summary>
     internal ulong Round { get; set; }
 
     /// <summary>Completed or abandoned: the barrier drops it when it next meets it.</summary>

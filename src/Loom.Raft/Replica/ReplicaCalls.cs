@@ -89,9 +89,9 @@ internal sealed class ReplicaCalls(
                 intake.Add(proposals);
                 break;
             case ForwardReceipts receipts:
-                foreach (ProposalAnswer answer in receipts.Answers)
+                foreach (ProposalResponse response in receipts.Responses)
                 {
-                    proposer.OnReceipt(now, answer);
+                    proposer.OnReceipt(now, response);
                 }
 
                 break;

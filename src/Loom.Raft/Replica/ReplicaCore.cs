@@ -31,8 +31,8 @@ internal sealed class ReplicaCore
     private readonly Checkpoints checkpoints;
     private readonly Captures captures;
     private readonly AppliedState state;
-    private readonly Fitness fitness;
-    private readonly StatusPicture status;
+    private readonly LeaderHealth leaderHealth;
+    private readonly StatusBuilder status;
     private readonly WriteOrigins origins = new();
 
     /// <param name="options">Settings and bounds.</param>
@@ -89,8 +89,8 @@ internal sealed class ReplicaCore
             changes,
             effects.Forward
         );
-        fitness = new Fitness(options, core, log, applyQueue, exchange, transfers, effects);
-        status = new StatusPicture(options, core, log, gate, applyQueue, exchange, checkpoints, effects);
+        leaderHealth = new LeaderHealth(options, core, log, applyQueue, exchange, transfers, effects);
+        status = new StatusBuilder(options, core, log, gate, applyQueue, exchange, checkpoints, effects);
         log.AdvanceApplied(opened.Index);
     }
 
@@ -256,10 +256,10 @@ internal sealed class ReplicaCore
             case PeerDied e:
                 consensus.Step(now, new PeerProcessDied(e.Peer));
                 break;
-            case PeerConnected { Lane: PeerLane.Forward } e:
+            case PeerConnected { Channel: PeerChannel.Forward } e:
                 forwarder.Connected(e.Peer);
                 break;
-            case PeerDisconnected { Lane: PeerLane.Forward } e:
+            case PeerDisconnected { Channel: PeerChannel.Forward } e:
                 proposer.OnDisconnected(e.Peer);
                 break;
             case ApplyFailed e:
@@ -277,11 +277,11 @@ internal sealed class ReplicaCore
         consensus.WakeIfDue(now);
         calls.Advance(now);
         state.Advance(now);
-        fitness.Check(now);
+        leaderHealth.Check(now);
         effects.LogWork = log.HasWork;
         effects.NextWake = Math.Min(
             Math.Min(consensus.Deadline, calls.NextDeadline),
-            Math.Min(fitness.NextLook, state.NextDeadline)
+            Math.Min(leaderHealth.NextTick, state.NextDeadline)
         );
     }
 

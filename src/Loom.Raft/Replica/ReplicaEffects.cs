@@ -11,11 +11,11 @@ namespace Loom.Raft.Replica;
 /// </summary>
 internal sealed class ReplicaEffects
 {
-    /// <summary>Consensus messages for the control lanes, in order per peer.</summary>
+    /// <summary>Consensus messages for the control channels, in order per peer.</summary>
     public List<Message> Control { get; } = [];
 
     /// <summary>
-    /// Proposals and receipts for the forward lanes. A message for a peer without a connection is dropped: say
+    /// Proposals and receipts for the forward channels. A message for a peer without a connection is dropped: say
     /// <see cref="PeerDisconnected"/> once.
     /// </summary>
     public List<ForwardMessage> Forward { get; } = [];

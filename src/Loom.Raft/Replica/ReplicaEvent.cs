@@ -24,10 +24,10 @@ internal sealed record Awake : ReplicaEvent
     public static readonly Awake Instance = new();
 }
 
-/// <summary>A consensus message arrived on a peer's control lane.</summary>
+/// <summary>A consensus message arrived on a peer's control channel.</summary>
 internal sealed record PeerMessage(Message Message) : ReplicaEvent;
 
-/// <summary>A message arrived on a peer's forward lane.</summary>
+/// <summary>A message arrived on a peer's forward channel.</summary>
 internal sealed record PeerForward(ForwardMessage Message) : ReplicaEvent;
 
 /// <summary>A chunk of a large frame arrived: the peer lives (P5).</summary>
@@ -36,11 +36,11 @@ internal sealed record PeerHeard(MemberId Peer) : ReplicaEvent;
 /// <summary>The peer's connection was reset and its port refuses: its process died (E2).</summary>
 internal sealed record PeerDied(MemberId Peer) : ReplicaEvent;
 
-/// <summary>A lane to a peer came up (both directions are usable).</summary>
-internal sealed record PeerConnected(MemberId Peer, PeerLane Lane) : ReplicaEvent;
+/// <summary>A channel to a peer came up (both directions are usable).</summary>
+internal sealed record PeerConnected(MemberId Peer, PeerChannel Channel) : ReplicaEvent;
 
-/// <summary>A lane to a peer went down: what was in flight on it may or may not have arrived.</summary>
-internal sealed record PeerDisconnected(MemberId Peer, PeerLane Lane) : ReplicaEvent;
+/// <summary>A channel to a peer went down: what was in flight on it may or may not have arrived.</summary>
+internal sealed record PeerDisconnected(MemberId Peer, PeerChannel Channel) : ReplicaEvent;
 
 /// <summary>
 /// The log batch with this sequence was written and flushed, or the disk failed (L1: then the member's life ends).
@@ -77,7 +77,7 @@ internal sealed record SnapshotCollected(SnapshotManifest Manifest, IStateInstal
 /// <summary>
 /// The applier switched to the state of an <see cref="InstallWork"/>; comes after the works handed out before it.
 /// </summary>
-internal sealed record SnapshotInstalled(OpenedState Opened, SessionAnswers Answers) : ReplicaEvent;
+internal sealed record SnapshotInstalled(OpenedState Opened, SessionResponses Responses) : ReplicaEvent;
 
 /// <summary>
 /// Another member needs a state from this index on, and this one's ends below it. A member whose state is wrong (S5)
@@ -131,7 +131,7 @@ internal sealed record MembershipRequested(MembershipRequest Request) : CallerEv
 
 /// <summary>
 /// Append a configuration (pins a standby's incarnation, tells client URLs), if this member leads and no other change
-/// is pending. The requester gets no answer. It asks again while it still needs the change.
+/// is pending. The requester gets no response. It asks again while it still needs the change.
 /// </summary>
 /// <param name="Basis">The configuration that it was made from. With another one in force it would undo what was
 /// changed since.</param>
@@ -153,7 +153,7 @@ internal sealed record Closing : ReplicaEvent
 }
 
 /// <summary>The connections to a peer that the replica distinguishes (N2).</summary>
-internal enum PeerLane : byte
+internal enum PeerChannel : byte
 {
     Control = 1,
     Forward = 2,

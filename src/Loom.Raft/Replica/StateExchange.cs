@@ -29,7 +29,7 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
     public long StatesDifferAt { get; private set; }
 
     /// <summary>When to look again at the latest.</summary>
-    public long NextLook => divergence.Deadline;
+    public long NextTick => divergence.Deadline;
 
     /// <summary>Hashes that this replica's applier passed.</summary>
     public void Applied(long now, long term, Configuration configuration, IReadOnlyList<StateMark> marks)
@@ -55,7 +55,7 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         news = true;
     }
 
-    /// <summary>Judges what was reported since the last time. True: one of the two numbers changed.</summary>
+    /// <summary>Checks what was reported since the last time. True: one of the two numbers changed.</summary>
     public bool Compare(long now, Configuration configuration)
     {
         if (!news && now < divergence.Deadline)
@@ -66,7 +66,7 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
         news = false;
         (long wrong, long differ) = (QuarantinedAt, StatesDifferAt);
         Note(
-            divergence.Judge(
+            divergence.Validate(
                 now,
                 [
                     .. configuration

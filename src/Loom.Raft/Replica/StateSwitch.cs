@@ -44,7 +44,7 @@ internal sealed class StateSwitch(
     /// <summary>A snapshot is here: gives it its place in the log, or discards it.</summary>
     public void OnCollected(long now, SnapshotCollected collected)
     {
-        if (Judge(collected) is not { } install)
+        if (Validate(collected) is not { } install)
         {
             return;
         }
@@ -104,7 +104,7 @@ internal sealed class StateSwitch(
     }
 
     /// <summary>What to step the core with; null: it was discarded, or its place is in the log already.</summary>
-    private InstallSnapshot? Judge(SnapshotCollected collected)
+    private InstallSnapshot? Validate(SnapshotCollected collected)
     {
         StatePosition at = collected.Manifest.At;
         long clusterTime = 0;

@@ -92,7 +92,7 @@ internal sealed class SessionTable
 
         Use(session, clusterTime);
         RaiseFloor(session, floor);
-        SessionDecision decision = Look(session, id.Sequence);
+        SessionDecision decision = Classify(session, id.Sequence);
         if (decision.Verdict == SessionVerdict.Apply)
         {
             Reserve(session, id.Sequence);
@@ -126,7 +126,7 @@ internal sealed class SessionTable
             return new SessionDecision(SessionVerdict.SessionExpired);
         }
 
-        SessionDecision decision = Look(session, id.Sequence);
+        SessionDecision decision = Classify(session, id.Sequence);
         return decision.Verdict is SessionVerdict.Repeat or SessionVerdict.StaleSequence ? decision : null;
     }
 
@@ -170,7 +170,7 @@ internal sealed class SessionTable
     /// <summary>128-bit hash of the canonical bytes.</summary>
     public UInt128 Hash() => Diagnostics.StableHash.Of(Serialize());
 
-    private static SessionDecision Look(Session session, long sequence)
+    private static SessionDecision Classify(Session session, long sequence)
     {
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("P1-last-sequence-dedup"))

@@ -14,7 +14,7 @@ internal interface ISnapshotNeed
     /// <summary>The other members, as they are now.</summary>
     IReadOnlyList<SourceCandidate> Candidates();
 
-    /// <summary>Dials a bulk lane.</summary>
+    /// <summary>Dials a bulk channel.</summary>
     /// <exception cref="IOException">Refused.</exception>
     /// <exception cref="System.Net.Sockets.SocketException">Unreachable.</exception>
     BulkConnection Dial(MemberId source);

@@ -9,7 +9,7 @@ internal interface ISnapshotOrigin
     /// <summary>
     /// Captures the state between two applied batches; the state goes on. Answers once, from any thread: null if it
     /// cannot be captured. May never answer while the member closes.
-    /// The answer must be quick: it is given by a thread that others wait for.
+    /// The response must be quick: it is given by a thread that others wait for.
     /// </summary>
     void Capture(Action<CapturedSnapshot?> captured);
 }

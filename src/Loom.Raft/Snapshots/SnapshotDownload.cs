@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// Talks with the source of a snapshot: asks for it, judges the offer, and takes the chunks. What has arrived stays
+/// Talks with the source of a snapshot: asks for it, checks the offer, and takes the chunks. What has arrived stays
 /// when the connection breaks, and the next one goes on there. Only the receiver's thread is in here.
 /// </summary>
 internal sealed class SnapshotDownload(

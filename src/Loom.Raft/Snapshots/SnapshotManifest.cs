@@ -3,7 +3,7 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// What a snapshot is, sent before its chunks: enough to judge it, to resume it and to put a log's base where it stands
+/// What a snapshot is, sent before its chunks: enough to check it, to resume it and to put a log's base where it stands
 /// (S3).
 /// </summary>
 /// <param name="Id">Random, drawn by the source at the capture: chunks of two captures never mix, and a resumption

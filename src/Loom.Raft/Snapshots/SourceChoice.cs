@@ -20,7 +20,7 @@ internal sealed class SourceChoice(MemberId self)
     private const long NeighbourLimit = 300 * Second;
 
     /// <summary>How long members that are merely busy keep the leader from being asked.</summary>
-    private const long LeaderPatience = 30 * Second;
+    private const long LeaderTimeout = 30 * Second;
 
     private readonly SortedDictionary<MemberId, Experience> experiences = [];
     private long since = long.MinValue;
@@ -56,7 +56,7 @@ internal sealed class SourceChoice(MemberId self)
             }
         }
         bool anotherWill =
-            now - since < LeaderPatience
+            now - since < LeaderTimeout
             && there.Any(c =>
                 !c.IsLeader
                 && experiences.GetValueOrDefault(c.Id)?.Refused is RefusalReason.Busy or RefusalReason.Fetching

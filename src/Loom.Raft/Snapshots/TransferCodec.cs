@@ -4,7 +4,7 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Snapshots;
 
 /// <summary>
-/// Bodies of the bulk lane's frames (docs/contribute/data-files.md):
+/// Bodies of the bulk channel's frames (docs/contribute/data-files.md):
 /// <code>
 ///  SnapshotRequest  version u8 = 1 │ min index i64 │ resume u64 │ chunks i64 │ bytes i64 │ hash u128 │ cursor (u32 length, bytes)
 ///  SnapshotRefusal  reason u8 │ bytes i64 │ text (u32 length, UTF-8)

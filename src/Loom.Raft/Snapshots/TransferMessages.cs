@@ -1,6 +1,6 @@
 namespace Loom.Raft.Snapshots;
 
-/// <summary>First message of a bulk lane, from the receiver: what it needs.</summary>
+/// <summary>First message of a bulk channel, from the receiver: what it needs.</summary>
 /// <param name="MinIndex">The snapshot must stand here or later (S4).</param>
 /// <param name="Resume">Id of the manifest whose chunks it already has some of, or 0: a new capture.</param>
 /// <param name="Position">Up to where it has them.</param>
@@ -41,7 +41,7 @@ internal enum RefusalReason : byte
     Closing = 7,
 }
 
-/// <summary>The source's answer when it gives: chunks follow.</summary>
+/// <summary>The source's response when it gives: chunks follow.</summary>
 /// <param name="EstimatedBytes">Roughly how many bytes of state there are in all.</param>
 /// <param name="Manifest">Encoded manifest; empty when a transfer goes on: the receiver has it.</param>
 internal sealed record SnapshotOffer(long EstimatedBytes, ReadOnlyMemory<byte> Manifest);

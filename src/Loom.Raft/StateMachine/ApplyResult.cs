@@ -10,7 +10,7 @@ public struct ApplyResult
     public UInt128 Hash { get; set; }
 
     /// <summary>
-    /// The full answer for the caller on this replica, if <see cref="CommittedEntry.WantsResult"/>; never replicated.
+    /// The full response for the caller on this replica, if <see cref="CommittedEntry.WantsResult"/>; never replicated.
     /// </summary>
     public object? Result { get; set; }
 

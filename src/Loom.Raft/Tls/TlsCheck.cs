@@ -48,7 +48,7 @@ internal sealed class TlsCheck
         SslPolicyErrors errors
     ) =>
         !AsksForCertificate(options)
-        || Judge(
+        || Validate(
             options,
             authorities,
             certificate,
@@ -66,7 +66,7 @@ internal sealed class TlsCheck
         SslPolicyErrors errors
     ) =>
         options.TrustAnyCertificate
-        || Judge(options, authorities, certificate, errors, host, "it shows no certificate");
+        || Validate(options, authorities, certificate, errors, host, "it shows no certificate");
 
     /// <summary>Keeps what <see cref="IsStillTrusted"/> needs, after the certificate was taken. Always true.</summary>
     public bool Keep(X509Certificate2Collection? authorities, X509Chain? chain)
@@ -105,7 +105,7 @@ internal sealed class TlsCheck
         }
     }
 
-    private bool Judge(
+    private bool Validate(
         TlsOptions options,
         X509Certificate2Collection? authorities,
         X509Certificate2? certificate,

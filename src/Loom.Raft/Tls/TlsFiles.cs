@@ -18,7 +18,7 @@ namespace Loom.Raft.Tls;
 /// </remarks>
 internal sealed class TlsFiles
 {
-    private const long LookInterval = 1_000_000_000;
+    private const long TickInterval = 1_000_000_000;
 
     // A certificate with all its intermediates is some KB, the system's whole CA bundle some hundred.
     private const long MaxFileBytes = 4 * 1024 * 1024;
@@ -64,11 +64,11 @@ internal sealed class TlsFiles
     {
         get
         {
-            if (now() - Volatile.Read(ref looked) >= LookInterval && Monitor.TryEnter(gate))
+            if (now() - Volatile.Read(ref looked) >= TickInterval && Monitor.TryEnter(gate))
             {
                 try
                 {
-                    Look();
+                    Refresh();
                 }
                 finally
                 {
@@ -157,7 +157,7 @@ internal sealed class TlsFiles
 #pragma warning restore CA1416
     }
 
-    private void Look()
+    private void Refresh()
     {
         try
         {

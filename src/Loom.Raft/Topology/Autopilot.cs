@@ -10,12 +10,12 @@ namespace Loom.Raft.Topology;
 /// It comes to rest: a vote moves only to a member that can be counted on and lets more be lost, and moves back once.
 /// Pure: time comes with what the leader sees.
 /// </summary>
-/// <param name="patience">A voter that has failed for so long gives its vote away, ns.</param>
+/// <param name="timeout">A voter that has failed for so long gives its vote away, ns.</param>
 /// <param name="members">What the leader sees of the members.</param>
-internal sealed class Autopilot(long patience, MemberHealth members)
+internal sealed class Autopilot(long timeout, MemberHealth members)
 {
-    private readonly long pause = 2 * patience;
-    private readonly VoteReturn returns = new(patience, members);
+    private readonly long pause = 2 * timeout;
+    private readonly VoteReturn returns = new(timeout, members);
     private MemberId[] voters = [];
     private long changedAt = long.MinValue;
 
@@ -29,7 +29,7 @@ internal sealed class Autopilot(long patience, MemberHealth members)
     /// <summary>On the leader, after each look at the members.</summary>
     /// <param name="current">The configuration in force.</param>
     /// <param name="isSettled">It is committed, and leadership is not being transferred.</param>
-    public AutopilotAdvice Look(Configuration current, bool isSettled)
+    public AutopilotAdvice Tick(Configuration current, bool isSettled)
     {
         long now = members.Now;
         NoteChange(current, now);
@@ -62,9 +62,9 @@ internal sealed class Autopilot(long patience, MemberHealth members)
 
     private AutopilotAdvice? Repair(Configuration current)
     {
-        long limit = patience;
+        long limit = timeout;
 #if LOOM_MUTATIONS
-        limit = Diagnostics.Mutations.On("E7-no-patience") ? patience / 2 : limit;
+        limit = Diagnostics.Mutations.On("E7-no-delay") ? timeout / 2 : limit;
 #endif
         Member[] dead = [.. current.Members.Where(m => m.Role == MemberRole.Voter && members.FailedFor(m.Id) >= limit)];
         if (dead.Length == 0)
@@ -73,7 +73,7 @@ internal sealed class Autopilot(long patience, MemberHealth members)
         }
 
         MemberId[] missing = [.. current.Members.Where(m => !members.IsWell(m.Id)).Select(m => m.Id)];
-        Member[] fit = [.. current.Members.Where(m => m.Role.IsStandby() && members.WhyUnfit(m.Id, patience) is null)];
+        Member[] fit = [.. current.Members.Where(m => m.Role.IsStandby() && members.WhyUnfit(m.Id, timeout) is null)];
         if (VoteMove.Repair(current, dead, fit, missing) is not { } move)
         {
             return new AutopilotAdvice(null, Failure(dead[0]) + WhyNoRepair(current, fit));
@@ -94,7 +94,7 @@ internal sealed class Autopilot(long patience, MemberHealth members)
     }
 
     private string Failure(Member dead) =>
-        members.UnheardFor(dead.Id) >= patience
+        members.UnheardFor(dead.Id) >= timeout
             ? $"{dead.Name} has been unheard for {AutopilotAdvice.Text(members.UnheardFor(dead.Id))}"
             : $"{dead.Name} has written nothing for {AutopilotAdvice.Text(members.FailedFor(dead.Id))}";
 
@@ -105,7 +105,7 @@ internal sealed class Autopilot(long patience, MemberHealth members)
             .. current
                 .Members.Where(m => m.Role.IsStandby())
                 .Except(fit)
-                .Select(m => $"{m.Name} {members.WhyUnfit(m.Id, patience)}"),
+                .Select(m => $"{m.Name} {members.WhyUnfit(m.Id, timeout)}"),
         ];
         string others = unfit.Length == 0 ? "" : $": {string.Join(", ", unfit)}";
         return VoteReturn.AdditionalVotes(current) >= 2
@@ -123,7 +123,7 @@ internal sealed class Autopilot(long patience, MemberHealth members)
             silent is not null && !current.Members.Any(m => m.Role.IsStandby())
                     ? $"{silent.Name} cannot be counted on now, and there is no standby that could get its vote."
                 : silent is not null
-                    ? $"{silent.Name} cannot be counted on now. After {AutopilotAdvice.Text(patience)} of that, standbys stand in for it."
+                    ? $"{silent.Name} cannot be counted on now. After {AutopilotAdvice.Text(timeout)} of that, standbys stand in for it."
                 : suspended is not null
                     ? $"{suspended.Name} cannot be counted on now, and has no vote. It gets its vote again when it has been well for {AutopilotAdvice.Text(returns.Delay)}."
                 : Promotion.WhyHeldBack(current) ?? "Nothing to do: every voter is heard."

@@ -28,7 +28,7 @@ internal sealed class MemberHealth
     /// <param name="peers">What it knows of the other members.</param>
     /// <param name="end">The end of its log.</param>
     /// <param name="now">The time.</param>
-    public void Look(MemberId leader, IReadOnlyList<PeerView> peers, long end, long now)
+    public void Tick(MemberId leader, IReadOnlyList<PeerView> peers, long end, long now)
     {
         (Leader, Peers, lastIndex, Now) = (leader, peers, end, now);
         foreach (MemberId gone in since.Keys.Where(id => !IsWell(id)).ToArray())

@@ -99,9 +99,9 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
     /// <summary>The configuration that the change leads to, or the first refusal.</summary>
     public PlannedChange Apply(MembershipChange change)
     {
-        if (FaultOf(change) is { } fault)
+        if (FaultOf(change) is { } error)
         {
-            return PlannedChange.Refused(MembershipRefusal.Invalid, fault);
+            return PlannedChange.Refused(MembershipRefusal.Invalid, error);
         }
 
         // Who leaves goes first: a new member may have the name and the address of one that leaves.

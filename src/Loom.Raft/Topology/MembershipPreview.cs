@@ -7,7 +7,7 @@ namespace Loom.Raft;
 /// <param name="Placement">What could be lost then, in words for people.</param>
 public sealed record MembershipPreview(Configuration Configuration, string Placement)
 {
-    /// <summary>Judges a change as the leader would, by what one member knows.</summary>
+    /// <summary>Checks a change as the leader would, by what one member knows.</summary>
     /// <param name="current">The configuration in force.</param>
     /// <param name="change">The change.</param>
     /// <param name="status">What that member knows of the others. Only the leader knows who is in step; elsewhere every

@@ -2,13 +2,13 @@ using Loom.Raft.Topology;
 
 namespace Loom.Raft;
 
-/// <summary>A question about what a cluster may lose, and the answer.</summary>
+/// <summary>A question about what a cluster may lose, and the response.</summary>
 /// <param name="Question">Such as: Can any one datacenter be lost?</param>
-/// <param name="IsYes">The answer.</param>
+/// <param name="IsYes">The response.</param>
 /// <param name="Because">Where the answer is no, a counter-example; else empty.</param>
 public sealed record PlacementAnswer(string Question, bool IsYes, string Because)
 {
-    /// <summary>The question and its answer in one line.</summary>
+    /// <summary>The question and its response in one line.</summary>
     public override string ToString() => IsYes ? $"{Question} Yes." : $"{Question} No: {Because}.";
 
     /// <summary>
@@ -25,17 +25,17 @@ public sealed record PlacementAnswer(string Question, bool IsYes, string Because
         PlacementProof proof = PlacementProof.Of(configuration, missing);
         return
         [
-            Answer("Can any one datacenter be lost?", proof.AnyDatacenters >= 1, new Loss(proof.FatalDatacenters, [])),
+            Respond("Can any one datacenter be lost?", proof.AnyDatacenters >= 1, new Loss(proof.FatalDatacenters, [])),
             proof.AnyDatacenters >= 1
-                ? Answer(
+                ? Respond(
                     "And one more member after that?",
                     proof.AnyDatacenters > 1 || proof.FurtherMembers >= 1,
                     proof.FatalAfter!
                 )
-                : Answer("Can any one member be lost?", proof.AnyMembers >= 1, new Loss([], proof.FatalMembers)),
+                : Respond("Can any one member be lost?", proof.AnyMembers >= 1, new Loss([], proof.FatalMembers)),
         ];
 
-        PlacementAnswer Answer(string question, bool isYes, Loss fatal) =>
+        PlacementAnswer Respond(string question, bool isYes, Loss fatal) =>
             new(question, isYes, isYes ? "" : CounterExample.Of(configuration, missing, fatal));
     }
 }

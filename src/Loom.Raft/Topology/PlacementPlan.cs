@@ -7,13 +7,13 @@ namespace Loom.Raft;
 /// <summary>What a cluster that is being planned could lose, and what would make it able to lose a datacenter.</summary>
 public sealed class PlacementPlan
 {
-    private readonly PlacementMend? mend;
+    private readonly PlacementFix? mend;
 
     private PlacementPlan(PlacementGoal goal, IReadOnlyList<PlannedDatacenter> datacenters)
     {
         Configuration configuration = ConfigurationOf(goal, datacenters);
         Answers = PlacementAnswer.Of(configuration);
-        mend = Answers[0].IsYes ? null : PlacementMend.Of(datacenters);
+        mend = Answers[0].IsYes ? null : PlacementFix.Of(datacenters);
         if (!Answers[1].IsYes && Answers[0].IsYes && datacenters.Any(d => d.Standbys > 0))
         {
             Answers = [.. Answers, AfterRepair(configuration)];

@@ -11,7 +11,7 @@ namespace Loom.Raft.Topology;
 internal static class Promotion
 {
     /// <summary>So long a member that is ready waits for others that join with it, in ns.</summary>
-    public const long Patience = 30_000_000_000;
+    public const long Timeout = 30_000_000_000;
 
     /// <summary>What to propose now, or null.</summary>
     /// <param name="at">The configuration in force.</param>
@@ -37,7 +37,7 @@ internal static class Promotion
 
         MemberId[] joining = [.. current.Members.Where(m => m.Role == MemberRole.Joining).Select(m => m.Id)];
         MemberId[] ready = Allowed(current, [.. Ready(at, peers, lastIndex, electionTimeout, now)]);
-        if (ready.Length == 0 || (ready.Length < joining.Length && IsEven(ready.Length) && now - readySince < Patience))
+        if (ready.Length == 0 || (ready.Length < joining.Length && IsEven(ready.Length) && now - readySince < Timeout))
         {
             return null;
         }

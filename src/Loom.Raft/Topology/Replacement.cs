@@ -15,7 +15,7 @@ internal sealed record ProposedChange(Configuration Configuration, string What);
 internal static class Replacement
 {
     /// <summary>A learner that is unheard for so long, while its predecessor is heard again, is given up.</summary>
-    public const long LearnerPatience = 60_000_000_000;
+    public const long LearnerTimeout = 60_000_000_000;
 
     /// <summary>
     /// Entries that a learner may lack when it takes the place: what is replicated in the time that the change takes.
@@ -104,7 +104,7 @@ internal static class Replacement
                 : null;
 
         ProposedChange? GiveUp(Member learner, Member predecessor) =>
-            IsSilent(learner.Id, LearnerPatience) && !IsSilent(predecessor.Id, silence)
+            IsSilent(learner.Id, LearnerTimeout) && !IsSilent(predecessor.Id, silence)
                 ? new(
                     With(current, m => m.Id != learner.Id, null),
                     $"{learner.Name} ({learner.Id}) is gone, and {predecessor.Id}, whose place it was to take, is back: the learner is removed"

@@ -4,9 +4,9 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// An accepted or dialled bulk lane (N2): a blocking socket (N1), used on the caller's thread. It carries one message
+/// An accepted or dialled bulk channel (N2): a blocking socket (N1), used on the caller's thread. It carries one message
 /// at a time in each direction, in frames. A message that does not fit into one frame travels as chunks, like on the
-/// other lanes, but nothing passes between them.
+/// other channels, but nothing passes between them.
 /// A sender that is faster than the peer reads waits in <see cref="Send"/>: nothing is queued here.
 /// One thread at a time uses it. Only <see cref="Dispose"/> may come from another thread, and it ends the first one's
 /// wait.
@@ -17,7 +17,7 @@ internal sealed class BulkConnection : IDisposable
     // transfer.
     private const int KeptBytes = 1024 * 1024;
 
-    private readonly LaneWire wire;
+    private readonly ChannelWire wire;
     private readonly WireWriter output = new(Frame.HeaderSize + Frame.MaxBody);
     private readonly WireWriter piece = new(Frame.HeaderSize + Frame.MaxBody);
     private readonly byte[] input = new byte[2 * (Frame.HeaderSize + Frame.MaxBody)];
@@ -29,7 +29,7 @@ internal sealed class BulkConnection : IDisposable
     /// <param name="peer">Who stands at the other end.</param>
     /// <param name="silenceLimit">ns: a wait for bytes, or for room to send, that takes longer ends the
     /// connection.</param>
-    public BulkConnection(LaneWire wire, MemberId peer, long silenceLimit)
+    public BulkConnection(ChannelWire wire, MemberId peer, long silenceLimit)
     {
         this.wire = wire;
         Peer = peer;

@@ -3,10 +3,10 @@ using System.Net.Sockets;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The dialling end of a lane for a snapshot (S4) or for questions: one connection at a time, which another thread can
+/// The dialling end of a channel for a snapshot (S4) or for requests: one connection at a time, which another thread can
 /// end while it is being made or used.
 /// </summary>
-internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?> find, LaneKind lane)
+internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?> find, ChannelKind channel)
 {
     private readonly object gate = new();
     private Socket? current;
@@ -18,19 +18,20 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
     public BulkConnection Dial(MemberId id)
     {
         Peer peer = find(id) ?? throw new WireException($"member {id} is not known here");
-        LaneSettings settings = context.Settings;
+        ChannelSettings settings = context.Settings;
         (Socket socket, PeerAddress at) = PeerDial.Connect(peer.Urls, settings.ConnectLimit, Adopt);
-        LaneWire? wire = null;
+        ChannelWire? wire = null;
         try
         {
             long deadline = context.Now() + settings.HandshakeLimit;
             wire = PeerTls.Dial(socket, at, context.Tls, deadline, context.Now);
-            HelloAnswer answer = LaneHandshake.Ask(wire, context.Gate.Hello(id, lane), deadline, context.Now);
-            // An older member knows no questions. That says nothing about its place in the cluster.
-            HelloAnswer outcome =
-                answer.Reason == LaneHandshake.UnknownLane(lane) && answer.Verdict == HelloVerdict.Unavailable
-                    ? answer
-                    : context.Gate.Answered(id, answer);
+            HelloResponse response = ChannelHandshake.Ask(wire, context.Gate.Hello(id, channel), deadline, context.Now);
+            // An older member knows no requests. That says nothing about its place in the cluster.
+            HelloResponse outcome =
+                response.Reason == ChannelHandshake.UnknownChannel(channel)
+                && response.Verdict == HelloVerdict.Unavailable
+                    ? response
+                    : context.Gate.Answered(id, response);
             if (outcome.Verdict != HelloVerdict.Accepted)
             {
                 throw new WireException(

@@ -3,7 +3,7 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.Transport;
 
 /// <summary>What a frame became, on its way from a receiving thread to the owner.</summary>
-internal readonly record struct Delivery(FrameKind Kind, LaneKind Lane, object? Message, long Stamp, int Bytes);
+internal readonly record struct Delivery(FrameKind Kind, ChannelKind Channel, object? Message, long Stamp, int Bytes);
 
 /// <summary>
 /// Holds what was received from one peer for a fixed time, in order: the wide-area link of the demo and of tests. Not

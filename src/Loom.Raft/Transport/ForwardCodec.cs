@@ -4,7 +4,7 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// One message of the forward lane as the body of a frame:
+/// One message of the forward channel as the body of a frame:
 /// <code>
 ///  1 (proposals) | from u64 | to u64 | count u32 | { tag u64 | kind u8 | length u32 | body }*
 ///  2 (receipts)  | from u64 | to u64 | count u32 | { tag u64 | refusal u8 | index i64 | term i64 }*
@@ -13,17 +13,17 @@ namespace Loom.Raft.Transport;
 /// </summary>
 internal static class ForwardCodec
 {
-    /// <summary>Enough for a change of the members; it only counts against the bound of the lane's queue.</summary>
+    /// <summary>Enough for a change of the members; it only counts against the bound of the channel's queue.</summary>
     private const int ChangeSize = 4 * 1024;
 
     private const int ItemHeader = 8 + 1 + 4;
-    private const int AnswerSize = 8 + 1 + 8 + 8;
+    private const int ResponseSize = 8 + 1 + 8 + 8;
 
     public static int SizeOf(ForwardMessage message) =>
         message switch
         {
             ForwardProposals proposals => 21 + SizeOf(proposals.Items),
-            ForwardReceipts receipts => 21 + receipts.Answers.Count * AnswerSize,
+            ForwardReceipts receipts => 21 + receipts.Responses.Count * ResponseSize,
             ForwardChange or ForwardChangeOutcome => ChangeSize,
             _ => throw Unknown(message),
         };
@@ -48,7 +48,7 @@ internal static class ForwardCodec
                 EncodeItems(writer, proposals.Items);
                 break;
             case ForwardReceipts receipts:
-                EncodeAnswers(writer, receipts.Answers);
+                EncodeResponses(writer, receipts.Responses);
                 break;
             case ForwardChange change:
                 MembershipCodec.Encode(writer, change);
@@ -72,7 +72,7 @@ internal static class ForwardCodec
         return kind switch
         {
             1 => new ForwardProposals(from, to, DecodeItems(ref reader)),
-            2 => new ForwardReceipts(from, to, DecodeAnswers(ref reader)),
+            2 => new ForwardReceipts(from, to, DecodeResponses(ref reader)),
             3 => MembershipCodec.DecodeChange(ref reader, from, to),
             4 => MembershipCodec.DecodeOutcome(ref reader, from, to),
             _ => throw new WireException($"unknown forward message {kind}"),
@@ -101,15 +101,15 @@ internal static class ForwardCodec
         }
     }
 
-    private static void EncodeAnswers(WireWriter writer, IReadOnlyList<ProposalAnswer> answers)
+    private static void EncodeResponses(WireWriter writer, IReadOnlyList<ProposalResponse> responses)
     {
-        writer.UInt32((uint)answers.Count);
-        for (int i = 0; i < answers.Count; i++)
+        writer.UInt32((uint)responses.Count);
+        for (int i = 0; i < responses.Count; i++)
         {
-            writer.UInt64(answers[i].Tag);
-            writer.Byte((byte)answers[i].Refusal);
-            writer.Int64(answers[i].Index);
-            writer.Int64(answers[i].Term);
+            writer.UInt64(responses[i].Tag);
+            writer.Byte((byte)responses[i].Refusal);
+            writer.Int64(responses[i].Index);
+            writer.Int64(responses[i].Term);
         }
     }
 
@@ -144,10 +144,10 @@ internal static class ForwardCodec
         return items;
     }
 
-    private static ProposalAnswer[] DecodeAnswers(ref WireReader reader)
+    private static ProposalResponse[] DecodeResponses(ref WireReader reader)
     {
-        ProposalAnswer[] answers = new ProposalAnswer[reader.Count(AnswerSize)];
-        for (int i = 0; i < answers.Length; i++)
+        ProposalResponse[] responses = new ProposalResponse[reader.Count(ResponseSize)];
+        for (int i = 0; i < responses.Length; i++)
         {
             ulong tag = reader.UInt64();
             byte refusal = reader.Byte();
@@ -155,9 +155,9 @@ internal static class ForwardCodec
             {
                 throw new WireException($"unknown refusal {refusal}");
             }
-            answers[i] = new ProposalAnswer(tag, (ProposalRefusal)refusal, reader.Int64(), reader.Int64());
+            responses[i] = new ProposalResponse(tag, (ProposalRefusal)refusal, reader.Int64(), reader.Int64());
         }
         reader.End();
-        return answers;
+        return responses;
     }
 }

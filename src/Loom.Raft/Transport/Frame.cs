@@ -3,15 +3,15 @@ using Loom.Raft.Platform;
 
 namespace Loom.Raft.Transport;
 
-/// <summary>The lanes of N2, each a TCP connection of its own. Values are on the wire: never renumber.</summary>
-internal enum LaneKind : byte
+/// <summary>The channels of N2, each a TCP connection of its own. Values are on the wire: never renumber.</summary>
+internal enum ChannelKind : byte
 {
     Control = 1,
     Forward = 2,
     Bulk = 3,
 
-    /// <summary>Dialled only while there are questions, and used like a bulk lane. Older members refuse it.</summary>
-    Questions = 4,
+    /// <summary>Dialled only while there are requests, and used like a bulk channel. Older members refuse it.</summary>
+    Rpc = 4,
 }
 
 /// <summary>What a frame's body is. Values are on the wire: never renumber.</summary>
@@ -20,7 +20,7 @@ internal enum FrameKind : byte
     /// <summary>One consensus message (MessageCodec).</summary>
     Message = 1,
 
-    /// <summary>One message of the forward lane (ForwardCodec).</summary>
+    /// <summary>One message of the forward channel (ForwardCodec).</summary>
     Forward = 2,
 
     /// <summary>First piece of a body too long for one frame: total length u32, inner kind u8, bytes.</summary>
@@ -36,9 +36,9 @@ internal enum FrameKind : byte
     Pong = 6,
 
     Hello = 7,
-    HelloAnswer = 8,
+    HelloResponse = 8,
 
-    // Of the bulk lane (Snapshots/TransferCodec).
+    // Of the bulk channel (Snapshots/TransferCodec).
     SnapshotRequest = 9,
     SnapshotRefusal = 10,
     SnapshotOffer = 11,
@@ -46,23 +46,23 @@ internal enum FrameKind : byte
     SnapshotEnd = 13,
     SnapshotDone = 14,
 
-    // Of the lane for questions (Rpc/Question, Reply).
-    Question = 15,
-    Reply = 16,
+    // Of the channel for requests (RpcRequest, RpcResponse).
+    RpcRequest = 15,
+    RpcResponse = 16,
 }
 
 /// <summary>A peer sent bytes that no correct peer sends: the connection is closed, nothing else happens.</summary>
 internal sealed class WireException(string message) : IOException(message);
 
 /// <summary>
-/// The unit of all lanes. Everything is little-endian:
+/// The unit of all channels. Everything is little-endian:
 /// <code>
 ///  0        4        8      9      10       12
 ///  +--------+--------+------+------+--------+---------- length bytes --+
 ///  | length | crc32c | ver  | kind | extra  | body                     |
 ///  +--------+--------+------+------+--------+--------------------------+
 /// </code>
-/// The extra bytes are zero, except in a hello and its answer (<see cref="ProtocolRange"/>).
+/// The extra bytes are zero, except in a hello and its response (<see cref="ProtocolRange"/>).
 /// The checksum covers bytes 8 to 12 and the body and is seeded with the length. A body is at most
 /// <see cref="MaxBody"/>: longer messages travel as chunks, so that a heartbeat never waits behind more than one frame
 /// (P5).

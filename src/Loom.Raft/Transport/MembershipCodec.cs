@@ -3,7 +3,7 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Changes of the members on the forward lane:
+/// Changes of the members on the forward channel:
 /// <code>
 /// change  = term i64 | tag u64 | since i64 | risk text (empty: none) | count u32 | { kind u8 | id u64 | name text | datacenter text | role u8 | peer URLs texts }*
 /// outcome = term i64 | tag u64 | error u8 | refusal u8 | reason text | index i64

@@ -18,7 +18,7 @@ internal static class MessageCodec
     /// <summary>Bytes without entries.</summary>
     public const int FixedSize = 2 + 8 * 10 + 4;
 
-    /// <summary>Exact encoded size: what the lane's queue counts (P5).</summary>
+    /// <summary>Exact encoded size: what the channel's queue counts (P5).</summary>
     public static int SizeOf(Message message)
     {
         int size = FixedSize;

@@ -5,21 +5,21 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Everything about one peer: its sending lanes, the connections it dialled to us, its health. A lane is up when both
+/// Everything about one peer: its sending channels, the connections it dialled to us, its health. A channel is up when both
 /// directions are.
 /// A peer's death shows first as the end of its incoming connection; then we knock once at its port, and if that
 /// refuses, its process is gone (E2).
 /// </summary>
 internal sealed class Peer : IDisposable
 {
-    private const int MaxQuestionLanes = 8;
+    private const int MaxRpcChannels = 8;
 
     private readonly TransportContext context;
     private readonly object gate = new();
-    private readonly SendingLane control;
-    private readonly SendingLane forward;
+    private readonly SendingChannel control;
+    private readonly SendingChannel forward;
     private readonly Socket?[] incoming = new Socket?[3];
-    private readonly List<(LaneKind Lane, Socket Socket)> bulk = [];
+    private readonly List<(ChannelKind Channel, Socket Socket)> bulk = [];
     private readonly bool[] up = new bool[4];
     private readonly DelayLine? delay;
     private volatile PeerTarget target;
@@ -31,8 +31,8 @@ internal sealed class Peer : IDisposable
         this.target = target;
         this.context = context;
         Health = new PeerHealth(context.Settings.PingInterval);
-        control = new SendingLane(this, LaneKind.Control, context, seed);
-        forward = new SendingLane(this, LaneKind.Forward, context, seed + 1);
+        control = new SendingChannel(this, ChannelKind.Control, context, seed);
+        forward = new SendingChannel(this, ChannelKind.Forward, context, seed + 1);
         if (testDelay > TimeSpan.Zero)
         {
             delay = new DelayLine(target.Name, testDelay, context, Deliver);
@@ -46,22 +46,22 @@ internal sealed class Peer : IDisposable
 
     public PeerHealth Health { get; }
 
-    public bool IsUp(LaneKind lane)
+    public bool IsUp(ChannelKind channel)
     {
         lock (gate)
         {
-            return up[(int)lane];
+            return up[(int)channel];
         }
     }
 
-    public SendingLane Lane(LaneKind lane) => lane == LaneKind.Control ? control : forward;
+    public SendingChannel Channel(ChannelKind channel) => channel == ChannelKind.Control ? control : forward;
 
     /// <summary>From now on it is there: a connection with another address ends, and the new one is dialled.</summary>
     public void MoveTo(PeerTarget place)
     {
         target = place;
-        control.LookAgain();
-        forward.LookAgain();
+        control.TickAgain();
+        forward.TickAgain();
     }
 
     public void Start()
@@ -93,13 +93,13 @@ internal sealed class Peer : IDisposable
         }
     }
 
-    /// <summary>The peer's connection was accepted; an older one of the same lane is dead or about to be.</summary>
-    public void AttachIncoming(LaneKind lane, Socket socket)
+    /// <summary>The peer's connection was accepted; an older one of the same channel is dead or about to be.</summary>
+    public void AttachIncoming(ChannelKind channel, Socket socket)
     {
         lock (gate)
         {
-            incoming[(int)lane]?.Dispose();
-            incoming[(int)lane] = socket;
+            incoming[(int)channel]?.Dispose();
+            incoming[(int)channel] = socket;
             // Accepted while this peer closes: the connection is ended here, or it would answer for a member that is
             // gone.
             if (stopping)
@@ -107,40 +107,40 @@ internal sealed class Peer : IDisposable
                 PeerDial.HangUp(socket);
             }
         }
-        Lane(lane).DialNow();
-        Publish(lane);
+        Channel(channel).DialNow();
+        Publish(channel);
     }
 
-    public void DetachIncoming(LaneKind lane, Socket socket)
+    public void DetachIncoming(ChannelKind channel, Socket socket)
     {
         lock (gate)
         {
             // Replaced by a newer connection: the peer is there.
-            if (!ReferenceEquals(incoming[(int)lane], socket))
+            if (!ReferenceEquals(incoming[(int)channel], socket))
             {
                 return;
             }
-            incoming[(int)lane] = null;
+            incoming[(int)channel] = null;
         }
-        Publish(lane);
-        if (lane == LaneKind.Control && !stopping)
+        Publish(channel);
+        if (channel == ChannelKind.Control && !stopping)
         {
             Knock();
         }
     }
 
     /// <summary>
-    /// The peer dialled a lane for a snapshot or for questions. It fetches one snapshot at a time, and has few lines for
-    /// questions. So when there is one too many, the oldest is a dead one.
+    /// The peer dialled a channel for a snapshot or for requests. It fetches one snapshot at a time, and has few lines for
+    /// requests. So when there is one too many, the oldest is a dead one.
     /// </summary>
-    public void AttachBulk(LaneKind lane, Socket socket)
+    public void AttachBulk(ChannelKind channel, Socket socket)
     {
         lock (gate)
         {
-            bulk.Add((lane, socket));
-            if (bulk.Count(held => held.Lane == lane) > (lane == LaneKind.Bulk ? 1 : MaxQuestionLanes))
+            bulk.Add((channel, socket));
+            if (bulk.Count(held => held.Channel == channel) > (channel == ChannelKind.Bulk ? 1 : MaxRpcChannels))
             {
-                int oldest = bulk.FindIndex(held => held.Lane == lane);
+                int oldest = bulk.FindIndex(held => held.Channel == channel);
                 PeerDial.HangUp(bulk[oldest].Socket);
                 bulk.RemoveAt(oldest);
             }
@@ -163,11 +163,11 @@ internal sealed class Peer : IDisposable
     /// The connections there are now: what is learned of a process afterwards is said of those, and of none that came
     /// later.
     /// </summary>
-    public PeerConnections Look()
+    public PeerConnections Connections()
     {
         lock (gate)
         {
-            return new PeerConnections(incoming[(int)LaneKind.Control], control.Current, forward.Current);
+            return new PeerConnections(incoming[(int)ChannelKind.Control], control.Current, forward.Current);
         }
     }
 
@@ -178,7 +178,7 @@ internal sealed class Peer : IDisposable
         forward.DialNow();
     }
 
-    public void OnSendingChanged(LaneKind lane) => Publish(lane);
+    public void OnSendingChanged(ChannelKind channel) => Publish(channel);
 
     /// <summary>
     /// The port refused after <paramref name="seen"/> was looked at. Unless a connection has come since: then a new
@@ -192,7 +192,7 @@ internal sealed class Peer : IDisposable
             if (
                 stopping
                 || deathSaid
-                || IsNewer(incoming[(int)LaneKind.Control], seen.Incoming)
+                || IsNewer(incoming[(int)ChannelKind.Control], seen.Incoming)
                 || IsNewer(control.Current, seen.Control)
             )
             {
@@ -211,7 +211,7 @@ internal sealed class Peer : IDisposable
     /// <summary>Ends all connections that there are now; both sides dial again.</summary>
     public void HangUp()
     {
-        PeerConnections seen = Look();
+        PeerConnections seen = Connections();
         control.Break(seen.Control);
         forward.Break(seen.Forward);
         HangUpIncoming();
@@ -248,7 +248,7 @@ internal sealed class Peer : IDisposable
 
     private void Knock()
     {
-        PeerConnections seen = Look();
+        PeerConnections seen = Connections();
         try
         {
             // A refusal at an address where the peer never answered says nothing of its process.
@@ -270,23 +270,23 @@ internal sealed class Peer : IDisposable
 
     private static bool IsNewer(Socket? now, Socket? seen) => now is not null && !ReferenceEquals(now, seen);
 
-    private void Publish(LaneKind lane)
+    private void Publish(ChannelKind channel)
     {
         // Under the lock, so that "up" and "down" reach the owner in the order in which they became true. The owner
         // never blocks on this one.
         lock (gate)
         {
-            bool now = incoming[(int)lane] is not null && Lane(lane).Connected;
-            if (now == up[(int)lane])
+            bool now = incoming[(int)channel] is not null && Channel(channel).Connected;
+            if (now == up[(int)channel])
             {
                 return;
             }
-            up[(int)lane] = now;
-            if (now && lane == LaneKind.Control)
+            up[(int)channel] = now;
+            if (now && channel == ChannelKind.Control)
             {
                 deathSaid = false;
             }
-            context.Events.LaneChanged(Target.Id, lane, now);
+            context.Events.ChannelChanged(Target.Id, channel, now);
         }
     }
 
@@ -301,21 +301,21 @@ internal sealed class Peer : IDisposable
                 context.Events.Received((Proposals.ForwardMessage)delivery.Message!, delivery.Bytes);
                 break;
             case FrameKind.Ping:
-                if (delivery.Lane == LaneKind.Control)
+                if (delivery.Channel == ChannelKind.Control)
                 {
                     Health.PingArrived(context.Now());
                 }
-                Lane(delivery.Lane).Pong(delivery.Stamp);
+                Channel(delivery.Channel).Pong(delivery.Stamp);
                 break;
             case FrameKind.Pong:
-                if (delivery.Lane == LaneKind.Control)
+                if (delivery.Channel == ChannelKind.Control)
                 {
                     Health.PongArrived(delivery.Stamp, context.Now());
                 }
                 break;
             default:
-                // A chunk: only a sign of life of the control lane (P5); its message follows when it is whole.
-                if (delivery.Lane == LaneKind.Control)
+                // A chunk: only a sign of life of the control channel (P5); its message follows when it is whole.
+                if (delivery.Channel == ChannelKind.Control)
                 {
                     context.Events.Heard(Target.Id);
                 }

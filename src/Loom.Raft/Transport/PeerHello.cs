@@ -3,7 +3,7 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// How one side of a lane presents itself (N2, N5). It carries what formation needs to know of a member, so that no
+/// How one side of a channel presents itself (N2, N5). It carries what formation needs to know of a member, so that no
 /// other protocol is needed before the first election.
 /// </summary>
 internal sealed record PeerHello
@@ -20,7 +20,7 @@ internal sealed record PeerHello
     /// <summary>The versions of the protocol that the sender speaks. In the frame, not in the hello itself.</summary>
     public ProtocolRange Speaks { get; init; } = ProtocolRange.Own;
 
-    public required LaneKind Lane { get; init; }
+    public required ChannelKind Channel { get; init; }
 
     /// <summary>Keeps clusters apart before they have an id.</summary>
     public required ulong TokenHash { get; init; }
@@ -111,10 +111,10 @@ internal sealed record PeerHello
     /// In place of this member's own hello, for a caller that does not belong to the cluster: with the token's hash,
     /// the ids and the incarnations he could come back in a member's name.
     /// </summary>
-    public static PeerHello Untold(LaneKind lane) =>
+    public static PeerHello Untold(ChannelKind channel) =>
         new()
         {
-            Lane = lane,
+            Channel = channel,
             TokenHash = 0,
             ClusterId = 0,
             Proposal = 0,
@@ -135,7 +135,7 @@ internal sealed record PeerHello
     public void Encode(WireWriter writer)
     {
         writer.Byte(Version);
-        writer.Byte((byte)Lane);
+        writer.Byte((byte)Channel);
         writer.UInt64(TokenHash);
         writer.UInt64(ClusterId);
         writer.UInt64(Proposal);
@@ -186,7 +186,7 @@ internal sealed record PeerHello
         }
         return new PeerHello
         {
-            Lane = (LaneKind)reader.Byte(),
+            Channel = (ChannelKind)reader.Byte(),
             TokenHash = reader.UInt64(),
             ClusterId = reader.UInt64(),
             Proposal = reader.UInt64(),
@@ -281,7 +281,7 @@ internal sealed record PeerHello
     }
 }
 
-/// <summary>Why a lane was refused; the text says it in words. Values are on the wire: never renumber.</summary>
+/// <summary>Why a channel was refused; the text says it in words. Values are on the wire: never renumber.</summary>
 internal enum HelloVerdict : byte
 {
     Accepted = 1,
@@ -304,11 +304,11 @@ internal enum HelloVerdict : byte
     /// </summary>
     Unpinned = 6,
 
-    /// <summary>This side speaks no such lane, or is closing.</summary>
+    /// <summary>This side speaks no such channel, or is closing.</summary>
     Unavailable = 7,
 
     /// <summary>
-    /// All is well, and they know each other now, but a lane comes later: once both have formed, and once the cluster has
+    /// All is well, and they know each other now, but a channel comes later: once both have formed, and once the cluster has
     /// written down whose directory has the member's id (E1).
     /// </summary>
     Forming = 8,
@@ -331,8 +331,8 @@ internal enum HelloVerdict : byte
     Token = 13,
 }
 
-/// <summary>The answer to a hello; who refuses says why, and the other side logs it.</summary>
-internal sealed record HelloAnswer(HelloVerdict Verdict, string Reason, PeerHello Self)
+/// <summary>The response to a hello; who refuses says why, and the other side logs it.</summary>
+internal sealed record HelloResponse(HelloVerdict Verdict, string Reason, PeerHello Self)
 {
     /// <summary>The URLs of the peer that were dialled. Not on the wire.</summary>
     public IReadOnlyList<string> DialledAt { get; init; } = [];
@@ -351,7 +351,7 @@ internal sealed record HelloAnswer(HelloVerdict Verdict, string Reason, PeerHell
 internal interface IPeerGate
 {
     /// <summary>How this member presents itself to a peer.</summary>
-    PeerHello Hello(MemberId to, LaneKind lane);
+    PeerHello Hello(MemberId to, ChannelKind channel);
 
     /// <summary>
     /// Where the members of this name are, as this member's configurations have it; empty: none has it. Asked before
@@ -360,14 +360,14 @@ internal interface IPeerGate
     IReadOnlyList<string> UrlsOf(string name);
 
     /// <summary>
-    /// Judges who dialled us. <paramref name="news"/>: it said what we had not heard, so dialling it back is worth
+    /// Checks who dialled us. <paramref name="news"/>: it said what we had not heard, so dialling it back is worth
     /// while at once.
     /// </summary>
-    HelloAnswer Judge(PeerHello hello, out bool news);
+    HelloResponse Validate(PeerHello hello, out bool news);
 
     /// <summary>
     /// Learns what a peer that we dialled answered. The verdict of both sides together: anything but Accepted and the
     /// connection is closed.
     /// </summary>
-    HelloAnswer Answered(MemberId peer, HelloAnswer answer);
+    HelloResponse Answered(MemberId peer, HelloResponse response);
 }

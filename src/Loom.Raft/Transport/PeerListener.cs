@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// Accepts peers' connections. Each gets a thread that does the handshake and then becomes the lane's receiving thread.
+/// Accepts peers' connections. Each gets a thread that does the handshake and then becomes the channel's receiving thread.
 /// Connections that have not said a valid hello are few and short-lived, so a port scan disturbs no member (N2).
-/// <see cref="LaneSettings.MaxPendingHandshakes"/> limits them: when one too many comes, the address that holds most of
+/// <see cref="ChannelSettings.MaxPendingHandshakes"/> limits them: when one too many comes, the address that holds most of
 /// them loses one.
 /// </summary>
 internal sealed class PeerListener : IDisposable
@@ -102,20 +102,20 @@ internal sealed class PeerListener : IDisposable
     private void Serve(LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node)
     {
         Socket socket = node.Value.Connection;
-        LaneWire? wire = null;
+        ChannelWire? wire = null;
         try
         {
-            if (Admit(node, ref wire) is not (Peer peer, LaneKind lane))
+            if (Admit(node, ref wire) is not (Peer peer, ChannelKind channel))
             {
                 return;
             }
-            if (lane is LaneKind.Bulk or LaneKind.Questions)
+            if (channel is ChannelKind.Bulk or ChannelKind.Rpc)
             {
-                ServeBulk(wire!, peer, lane);
+                ServeBulk(wire!, peer, channel);
             }
             else
             {
-                Receive(wire!, peer, lane);
+                Receive(wire!, peer, channel);
             }
         }
         finally
@@ -130,7 +130,7 @@ internal sealed class PeerListener : IDisposable
     /// The handshake. Null: the connection was refused, or the peer is unknown. Whatever a stranger's bytes cause here
     /// ends the stranger's connection and nothing else.
     /// </summary>
-    private (Peer, LaneKind)? Admit(LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node, ref LaneWire? wire)
+    private (Peer, ChannelKind)? Admit(LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node, ref ChannelWire? wire)
     {
         Socket socket = node.Value.Connection;
         try
@@ -160,64 +160,64 @@ internal sealed class PeerListener : IDisposable
         return null;
     }
 
-    private (Peer, LaneKind)? Greet(
-        LaneWire wire,
+    private (Peer, ChannelKind)? Greet(
+        ChannelWire wire,
         LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node,
         long deadline
     )
     {
-        PeerHello hello = LaneHandshake.Receive(wire, deadline, context.Now);
+        PeerHello hello = ChannelHandshake.Receive(wire, deadline, context.Now);
         // Before the gate learns anything of what the hello claims.
         if (PeerTls.Disagreement(wire, hello.Name, Whereabouts(hello)) is { } trouble)
         {
-            LaneHandshake.Answer(
+            ChannelHandshake.Respond(
                 wire,
-                new HelloAnswer(HelloVerdict.WrongMember, trouble, PeerHello.Untold(hello.Lane))
+                new HelloResponse(HelloVerdict.WrongMember, trouble, PeerHello.Untold(hello.Channel))
             );
             Complain($"{hello.Name} ({hello.From}): {trouble}");
             return null;
         }
         bool news = false;
-        HelloAnswer answer = Enum.IsDefined(hello.Lane)
-            ? context.Gate.Judge(hello, out news)
-            : new HelloAnswer(
+        HelloResponse response = Enum.IsDefined(hello.Channel)
+            ? context.Gate.Validate(hello, out news)
+            : new HelloResponse(
                 HelloVerdict.Unavailable,
-                LaneHandshake.UnknownLane(hello.Lane),
-                PeerHello.Untold(hello.Lane)
+                ChannelHandshake.UnknownChannel(hello.Channel),
+                PeerHello.Untold(hello.Channel)
             );
         Peer? peer = find(hello.From);
-        if (answer.Verdict == HelloVerdict.Accepted && (peer is null || stopping))
+        if (response.Verdict == HelloVerdict.Accepted && (peer is null || stopping))
         {
-            answer = answer with
+            response = response with
             {
                 Verdict = HelloVerdict.Unavailable,
                 Reason = "this member is closing or does not know the caller yet",
             };
         }
-        LaneHandshake.Answer(wire, answer);
+        ChannelHandshake.Respond(wire, response);
         if (news)
         {
             peer?.DialNow();
         }
-        if (answer.Verdict is HelloVerdict.Forming or HelloVerdict.Token)
+        if (response.Verdict is HelloVerdict.Forming or HelloVerdict.Token)
         {
             return null;
         }
-        if (answer.Verdict != HelloVerdict.Accepted)
+        if (response.Verdict != HelloVerdict.Accepted)
         {
-            Complain($"{hello.Name} ({hello.From}): {answer.Reason}");
+            Complain($"{hello.Name} ({hello.From}): {response.Reason}");
             return null;
         }
         // A snapshot's receiver may take nothing for a while, because its disk is slow; then its system has no room for
         // more.
         wire.EndHandshake(
             context.Settings.HandshakeLimit,
-            hello.Lane is LaneKind.Bulk or LaneKind.Questions
+            hello.Channel is ChannelKind.Bulk or ChannelKind.Rpc
                 ? context.Settings.BulkSilenceLimit
                 : context.Settings.SilenceLimit
         );
         _ = pending.Remove(node);
-        return (peer!, hello.Lane);
+        return (peer!, hello.Channel);
     }
 
     /// <summary>
@@ -234,13 +234,13 @@ internal sealed class PeerListener : IDisposable
         return configured.Count > 0 ? configured : hello.PeerUrls;
     }
 
-    private void Receive(LaneWire wire, Peer peer, LaneKind lane)
+    private void Receive(ChannelWire wire, Peer peer, ChannelKind channel)
     {
         Socket socket = wire.Socket;
-        peer.AttachIncoming(lane, socket);
+        peer.AttachIncoming(channel, socket);
         try
         {
-            new LaneReceiver(wire, peer, lane, self, context.Settings).Run();
+            new ChannelReceiver(wire, peer, channel, self, context.Settings).Run();
         }
         catch (WireException e)
         {
@@ -254,37 +254,37 @@ internal sealed class PeerListener : IDisposable
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
         {
             context.Log.LogDebug(
-                RaftEvents.LaneEnded,
-                "The {Lane} lane from {Peer} ended: {Error}",
-                lane,
+                RaftEvents.ChannelEnded,
+                "The {Channel} channel from {Peer} ended: {Error}",
+                channel,
                 peer.Target.Title,
                 e.Message
             );
         }
         finally
         {
-            peer.DetachIncoming(lane, socket);
+            peer.DetachIncoming(channel, socket);
         }
     }
 
     /// <summary>
     /// This thread is the transfer's for as long as it takes (N1): the owner sends a snapshot on it, or
-    /// answers questions.
+    /// answers requests.
     /// </summary>
-    private void ServeBulk(LaneWire wire, Peer peer, LaneKind lane)
+    private void ServeBulk(ChannelWire wire, Peer peer, ChannelKind channel)
     {
         Socket socket = wire.Socket;
-        peer.AttachBulk(lane, socket);
+        peer.AttachBulk(channel, socket);
         try
         {
             using BulkConnection connection = new(wire, peer.Target.Id, context.Settings.BulkSilenceLimit);
-            if (lane == LaneKind.Bulk)
+            if (channel == ChannelKind.Bulk)
             {
                 context.Events.Serve(connection);
             }
             else
             {
-                context.Events.Answer(connection);
+                context.Events.Respond(connection);
             }
         }
         finally

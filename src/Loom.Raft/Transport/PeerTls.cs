@@ -9,7 +9,7 @@ namespace Loom.Raft.Transport;
 internal sealed class PeerTlsException(string message) : IOException(message);
 
 /// <summary>
-/// TLS of the lanes (N1, N2): both ends show certificates, the handshake has one deadline and is made on the
+/// TLS of the channels (N1, N2): both ends show certificates, the handshake has one deadline and is made on the
 /// connection's own thread, and whose certificate it is must agree with whom the hello names.
 /// A member that speaks cleartext to a TLS port, or the reverse, is told so in words.
 /// </summary>
@@ -27,17 +27,17 @@ internal static class PeerTls
     /// <exception cref="PeerTlsException">The other side is set up wrongly.</exception>
     /// <exception cref="IOException">Anything else than a handshake came.</exception>
     /// <exception cref="SocketException">Broken, or silent.</exception>
-    public static LaneWire Accept(Socket socket, TlsFiles? files, long deadline, Func<long> now)
+    public static ChannelWire Accept(Socket socket, TlsFiles? files, long deadline, Func<long> now)
     {
         int first = Peek(socket, deadline, now);
         if (files is null)
         {
             if (first != HandshakeRecord)
             {
-                return LaneWire.Cleartext(socket);
+                return ChannelWire.Cleartext(socket);
             }
-            // The magic of a hello: who speaks TLS to us finds it in place of an answer, and can say what it is.
-            Farewell(socket, LaneHandshake.Magic, deadline, now);
+            // The magic of a hello: who speaks TLS to us finds it in place of a response, and can say what it is.
+            Farewell(socket, ChannelHandshake.Magic, deadline, now);
             throw new PeerTlsException(
                 "it speaks TLS, and this port does not: its list of members has https:// where ours has http://"
             );
@@ -45,7 +45,7 @@ internal static class PeerTls
         if (first != HandshakeRecord)
         {
             Farewell(socket, Alert, deadline, now);
-            if (first == LaneHandshake.Magic[0])
+            if (first == ChannelHandshake.Magic[0])
             {
                 throw new PeerTlsException(
                     "it speaks cleartext, and this port speaks TLS: its list of members has http:// where ours has https://"
@@ -62,11 +62,11 @@ internal static class PeerTls
     /// <exception cref="PeerTlsException">The other side is set up wrongly, or this one is.</exception>
     /// <exception cref="IOException">The handshake broke.</exception>
     /// <exception cref="SocketException">Broken, or silent.</exception>
-    public static LaneWire Dial(Socket socket, PeerAddress address, TlsFiles? files, long deadline, Func<long> now)
+    public static ChannelWire Dial(Socket socket, PeerAddress address, TlsFiles? files, long deadline, Func<long> now)
     {
         if (!address.IsSecure)
         {
-            return LaneWire.Cleartext(socket);
+            return ChannelWire.Cleartext(socket);
         }
         if (files is null)
         {
@@ -87,7 +87,7 @@ internal static class PeerTls
     /// <param name="wire">Behind its handshake.</param>
     /// <param name="name">What the caller calls itself.</param>
     /// <param name="urls">Where that member is reached.</param>
-    public static string? Disagreement(LaneWire wire, string name, IReadOnlyList<string> urls)
+    public static string? Disagreement(ChannelWire wire, string name, IReadOnlyList<string> urls)
     {
         if (wire.Certificate is not { } certificate)
         {
@@ -104,12 +104,12 @@ internal static class PeerTls
     public static bool IsRecord(ReadOnlySpan<byte> bytes) => bytes is [AlertRecord or HandshakeRecord, 3, ..];
 
     /// <summary>
-    /// The deadline stays in force until the hellos are exchanged (<see cref="LaneWire.EndHandshake"/>): a record of
+    /// The deadline stays in force until the hellos are exchanged (<see cref="ChannelWire.EndHandshake"/>): a record of
     /// TLS, too, can be sent byte by byte.
     /// </summary>
     /// <exception cref="PeerTlsException">Whatever else fails in a handshake: a stranger's certificate can break the
     /// code that looks at it, and that must not be this member's end.</exception>
-    internal static LaneWire Shake(
+    internal static ChannelWire Shake(
         Socket socket,
         long deadline,
         Func<long> now,
@@ -122,7 +122,7 @@ internal static class PeerTls
         try
         {
             authenticate(tls);
-            return LaneWire.Secured(socket, tls, stream, check.Certificate);
+            return ChannelWire.Secured(socket, tls, stream, check.Certificate);
         }
         catch (Exception e)
         {
@@ -135,7 +135,7 @@ internal static class PeerTls
             {
                 throw new PeerTlsException(refusal);
             }
-            if (stream.FirstByte == LaneHandshake.Magic[0])
+            if (stream.FirstByte == ChannelHandshake.Magic[0])
             {
                 throw new PeerTlsException(
                     "it speaks cleartext, and its URL here is https://: write http:// on every member, or give it an https:// URL and a certificate (--peer-cert-file and --peer-key-file, LoomOptions.PeerTls)"

@@ -4,8 +4,8 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// All connections of a member to its peers (N1, N2): a listener, and per peer a control and a forward lane, and one
-/// bulk lane for a snapshot of ours. Sends drop rather than wait. Peers come and go with the configuration (E4).
+/// All connections of a member to its peers (N1, N2): a listener, and per peer a control and a forward channel, and one
+/// bulk channel for a snapshot of ours. Sends drop rather than wait. Peers come and go with the configuration (E4).
 /// </summary>
 internal sealed class PeerTransport : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed class PeerTransport : IDisposable
     )
     {
         this.context = context;
-        Bulk = new BulkDialler(context, Find, LaneKind.Bulk);
+        Bulk = new BulkDialler(context, Find, ChannelKind.Bulk);
         this.testDelays = testDelays;
         nextSeed = seed;
         foreach (string url in targets.SelectMany(t => t.AllUrls))
@@ -58,8 +58,8 @@ internal sealed class PeerTransport : IDisposable
     /// <summary>Dials the member that gives a snapshot.</summary>
     public BulkDialler Bulk { get; }
 
-    /// <summary>For one line of questions. The caller ends its connections.</summary>
-    public BulkDialler NewQuestionDialler() => new(context, Find, LaneKind.Questions);
+    /// <summary>For one line of requests. The caller ends its connections.</summary>
+    public BulkDialler NewRpcDialler() => new(context, Find, ChannelKind.Rpc);
 
     public void Start()
     {
@@ -108,35 +108,35 @@ internal sealed class PeerTransport : IDisposable
         }
     }
 
-    public void Send(Message message) => _ = Find(message.To)?.Lane(LaneKind.Control).Send(message);
+    public void Send(Message message) => _ = Find(message.To)?.Channel(ChannelKind.Control).Send(message);
 
     /// <summary>All that goes to one peer is one write, as a rule.</summary>
     public void Send(List<Message> messages)
     {
         foreach (Message message in messages)
         {
-            _ = Find(message.To)?.Lane(LaneKind.Control).Enqueue(message);
+            _ = Find(message.To)?.Channel(ChannelKind.Control).Enqueue(message);
         }
         foreach (Peer peer in peers)
         {
-            peer.Lane(LaneKind.Control).Push();
+            peer.Channel(ChannelKind.Control).Push();
         }
     }
 
-    public void Send(ForwardMessage message) => _ = Find(message.To)?.Lane(LaneKind.Forward).Send(message);
+    public void Send(ForwardMessage message) => _ = Find(message.To)?.Channel(ChannelKind.Forward).Send(message);
 
-    public bool IsUp(MemberId peer, LaneKind lane) => Find(peer)?.IsUp(lane) ?? false;
+    public bool IsUp(MemberId peer, ChannelKind channel) => Find(peer)?.IsUp(channel) ?? false;
 
     /// <summary>Why a peer is not connected, as last seen; empty: it is, or nothing is known yet.</summary>
-    public string ProblemOf(MemberId id) => Find(id)?.Lane(LaneKind.Control).Problem ?? "";
+    public string ProblemOf(MemberId id) => Find(id)?.Channel(ChannelKind.Control).Problem ?? "";
 
     /// <summary>Connected, round trip in ms (NaN: unknown), suspicion.</summary>
     public (bool Connected, double Rtt, double Suspicion) StatusOf(MemberId id) =>
         Find(id) is { } peer
-            ? (peer.IsUp(LaneKind.Control), peer.Health.RttMilliseconds, peer.Health.Suspicion(context.Now()))
+            ? (peer.IsUp(ChannelKind.Control), peer.Health.RttMilliseconds, peer.Health.Suspicion(context.Now()))
             : (false, double.NaN, 0);
 
-    /// <summary>Asks every peer's lanes to try again now: what this member has to say has changed.</summary>
+    /// <summary>Asks every peer's channels to try again now: what this member has to say has changed.</summary>
     public void Redial()
     {
         foreach (Peer peer in peers)

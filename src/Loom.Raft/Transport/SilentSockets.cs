@@ -6,7 +6,7 @@ namespace Loom.Raft.Transport;
 /// <summary>
 /// Ends a connection whose packets are not acknowledged any more. A network that drops them says nothing, and TCP waits
 /// twice as long before each new try: a cut of a minute would go on for up to another one after its end. So the system
-/// closes the connection after the lane's silence limit, and the lane is dialled anew.
+/// closes the connection after the channel's silence limit, and the channel is dialled anew.
 /// </summary>
 internal static class SilentSockets
 {

@@ -7,7 +7,7 @@ namespace Loom.Raft.Transport;
 /// What every part of the transport shares. Tls: of https peer URLs; null: this member has no certificate.
 /// </summary>
 internal sealed record TransportContext(
-    LaneSettings Settings,
+    ChannelSettings Settings,
     IPeerGate Gate,
     IPeerEvents Events,
     Func<long> Now,

@@ -101,7 +101,7 @@ internal sealed record ServeSettings
         {
             MaxTxnOperations = sources.Number<int>("max-txn-ops"),
             MaxRequestBytes = sources.Number<int>("max-request-bytes"),
-            AnswerMemoryBytes = sources.Number<long>("answer-memory-bytes"),
+            ResponseMemoryBytes = sources.Number<long>("answer-memory-bytes"),
         };
         TlsSettings clientTls = new(sources, "", "client");
         TlsSettings peerTls = new(sources, "peer-", "peer");

@@ -30,7 +30,7 @@ internal static class SettingTable
         Setting.Of("election-timeout", Milliseconds, RaftOptionTable.ElectionTimeout),
         Setting.Of("max-txn-ops", Integer, StoreOptionTable.MaxTransactionOperations),
         Setting.Of("max-request-bytes", Bytes, EtcdLimits.RequestBytes),
-        Setting.Of("answer-memory-bytes", Bytes, EtcdLimits.AnswerMemory),
+        Setting.Of("answer-memory-bytes", Bytes, EtcdLimits.ResponseMemory),
         Setting.Of("max-concurrent-streams", Integer, NodeOptionTable.MaxConcurrentStreams),
         Setting.Of("grpc-keepalive-interval", Duration, NodeOptionTable.KeepAliveInterval),
         Setting.Of("grpc-keepalive-timeout", Duration, NodeOptionTable.KeepAliveTimeout),
@@ -197,7 +197,7 @@ internal static class SettingTable
             "majority",
             $"{RaftOptionTable.PlacementGoal.Help}: two-datacenters or majority"
         ),
-        Setting.Of("autopilot-patience", Duration, RaftOptionTable.AutopilotPatience),
+        Setting.Of("autopilot-patience", Duration, RaftOptionTable.AutopilotFailoverDelay),
         new("preferred-datacenters", Text, Works, "", $"{RaftOptionTable.PreferredDatacenters.Help}, with commas"),
         new(
             "exit-with-stdin",

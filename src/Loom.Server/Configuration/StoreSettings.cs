@@ -42,7 +42,7 @@ internal static class StoreSettings
 
             // As etcd's.
             RequestTimeout = TimeSpan.FromSeconds(5) + (2 * election),
-            AutopilotPatience = sources.Duration("autopilot-patience"),
+            AutopilotFailoverDelay = sources.Duration("autopilot-patience"),
             PreferredDatacenters = sources
                 .Text("preferred-datacenters")
                 .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),

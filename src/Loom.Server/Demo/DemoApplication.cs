@@ -147,15 +147,15 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     {
         try
         {
-            // Not cancelled with the demo's traffic: the last writes get their answers too.
-            TxnResponse answer = await balancer.Clients.Kv.TxnAsync(
+            // Not cancelled with the demo's traffic: the last writes get their responses too.
+            TxnResponse response = await balancer.Clients.Kv.TxnAsync(
                 ClientTranslation.Request(transaction),
                 deadline: Deadline(),
                 cancellationToken: CancellationToken.None
             );
-            if (answer.Succeeded)
+            if (response.Succeeded)
             {
-                ledger.Acknowledge([.. Writes(transaction, answer.Header.Revision)]);
+                ledger.Acknowledge([.. Writes(transaction, response.Header.Revision)]);
                 Interlocked.Increment(ref written);
             }
         }

@@ -24,7 +24,7 @@ internal sealed record AuditResult(
 }
 
 /// <summary>
-/// Reads every acknowledged write back from every replica, at the revision that its answer named, and compares the
+/// Reads every acknowledged write back from every replica, at the revision that its response named, and compares the
 /// state hash of all replicas at one revision. Reads are local to each replica (serializable), after it has caught up:
 /// a quorum must not answer in its place.
 /// </summary>
@@ -122,7 +122,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
                 );
             }
 
-            if (await ReadAsync(node, reads, findings, token) is not { } answer)
+            if (await ReadAsync(node, reads, findings, token) is not { } response)
             {
                 // It is said once, and nothing that was acknowledged was found there.
                 lost.UnionWith(writes.Select(write => write.Revision));
@@ -131,7 +131,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
 
             for (int i = 0; i < chunk.Length; i++)
             {
-                if (!IsThere(chunk[i], answer.Responses[i].ResponseRange))
+                if (!IsThere(chunk[i], response.Responses[i].ResponseRange))
                 {
                     lost.Add(chunk[i].Revision);
                     findings.Add($"{node.Name} lacks {chunk[i].Key} of revision {chunk[i].Revision}");

@@ -61,12 +61,12 @@ internal sealed class DemoBalancer
                     )
                 );
             }
-            catch (RpcException fault)
+            catch (RpcException exception)
             {
                 await Task.Delay(100, token);
                 if (DateTime.UtcNow > until)
                 {
-                    throw new DemoException($"no node answered a read for 30 s: {fault.Status.Detail}");
+                    throw new DemoException($"no node answered a read for 30 s: {exception.Status.Detail}");
                 }
 
                 await CheckAsync(token);

@@ -25,7 +25,7 @@ internal sealed class DemoJobAudit(TransactionRunner run)
     private const int PageSize = 2_000;
 
     // Counted from the last job that ended.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly LoomJobs queue = new(run, DemoWorker.Queue);
 
@@ -56,7 +56,7 @@ internal sealed class DemoJobAudit(TransactionRunner run)
             int open = jobs.Count(job => job.State is JobState.Waiting or JobState.Running);
             if (open < fewest)
             {
-                (fewest, until) = (open, Environment.TickCount64 + (long)Patience.TotalMilliseconds);
+                (fewest, until) = (open, Environment.TickCount64 + (long)Timeout.TotalMilliseconds);
             }
 
             if (open == 0 || Environment.TickCount64 > until)

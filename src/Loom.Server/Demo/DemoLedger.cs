@@ -2,9 +2,9 @@ using System.Diagnostics;
 
 namespace Loom.Server.Demo;
 
-/// <summary>One acknowledged write: the revision that the answer named, and what was written there.</summary>
+/// <summary>One acknowledged write: the revision that the response named, and what was written there.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Revision">Revision of the answer.</param>
+/// <param name="Revision">Revision of the response.</param>
 /// <param name="ValueHash">Hash of the value.</param>
 internal readonly record struct AcknowledgedWrite(string Key, long Revision, ulong ValueHash);
 
@@ -55,7 +55,7 @@ internal sealed class DemoLedger
     public void CountRead() => Interlocked.Increment(ref localReads);
 
     /// <summary>
-    /// Traffic stands still on purpose (start, pause key): the time until the next answer is not a pause of the
+    /// Traffic stands still on purpose (start, pause key): the time until the next response is not a pause of the
     /// cluster.
     /// </summary>
     public void ForgetPause()

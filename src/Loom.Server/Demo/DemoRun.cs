@@ -230,7 +230,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             }
 
             view.Show(
-                new DemoPicture
+                new DemoView
                 {
                     Elapsed = clock.Elapsed,
                     Phase = phase,
@@ -238,7 +238,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
                     Nodes =
                     [
                         .. cluster.Nodes.Zip(all, (n, s) =>
-                            new NodePicture(n.Name, n.Datacenter, n.IsStandby, n.IsRunning, s)
+                            new NodeView(n.Name, n.Datacenter, n.IsStandby, n.IsRunning, s)
                         ),
                     ],
                     Applications = balancers.ToDictionary(b => b.Datacenter, b => b.Current.Name),
@@ -257,7 +257,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 
 /// <summary>How the demo ended.</summary>
 /// <param name="Acknowledged">Transactions acknowledged to the applications.</param>
-/// <param name="Unknown">Transactions whose answer did not say what happened.</param>
+/// <param name="Unknown">Transactions whose response did not say what happened.</param>
 /// <param name="LocalReads">Reads answered by local replicas.</param>
 /// <param name="LongestPauseMilliseconds">Longest time without an acknowledged write, over all applications.</param>
 /// <param name="Killed">The datacenter that the script killed; null: it was quit before.</param>

@@ -75,8 +75,10 @@ internal static class DemoWorker
                 await write();
                 return;
             }
-            catch (LoomException fault)
-                when (fault is { Outcome: Raft.WriteOutcome.NotApplied } and not FenceLostException && tries < MaxTries)
+            catch (LoomException exception)
+                when (exception is { Outcome: Raft.WriteOutcome.NotApplied } and not FenceLostException
+                    && tries < MaxTries
+                )
             {
                 await Task.Delay(100);
             }

@@ -34,7 +34,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         ("rtt", 4),
     ];
 
-    public void Show(DemoPicture picture)
+    public void Show(DemoView picture)
     {
         Grid cards = new();
         foreach (string _ in DemoCluster.Datacenters)
@@ -47,9 +47,9 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         context.Refresh();
     }
 
-    private static Panel Card(DemoPicture picture, string datacenter, int key)
+    private static Panel Card(DemoView picture, string datacenter, int key)
     {
-        NodePicture[] nodes = [.. picture.Nodes.Where(n => n.Datacenter == datacenter)];
+        NodeView[] nodes = [.. picture.Nodes.Where(n => n.Datacenter == datacenter)];
         bool up = nodes.All(n => n.IsRunning);
         Table table = new() { Border = TableBorder.None, ShowHeaders = true };
         foreach ((string heading, int width) in Columns)
@@ -63,7 +63,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
             );
         }
 
-        foreach (NodePicture node in nodes)
+        foreach (NodeView node in nodes)
         {
             table.AddRow(Row(picture, node));
         }
@@ -77,7 +77,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         };
     }
 
-    private static Markup[] Row(DemoPicture picture, NodePicture node)
+    private static Markup[] Row(DemoView picture, NodeView node)
     {
         if (node.Status is not { } status)
         {
@@ -112,7 +112,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         ];
     }
 
-    private static Markup Totals(DemoPicture picture) =>
+    private static Markup Totals(DemoView picture) =>
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
@@ -128,7 +128,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         }
     }
 
-    private static Markup Keys(DemoPicture picture) =>
+    private static Markup Keys(DemoView picture) =>
         new(
             $"keys: [bold]1 2 3[/] kill or revive a datacenter  [bold]p[/] {(picture.Paused ? "go on" : "pause")}  [bold]q[/] quit\npage: [bold]{Markup.Escape(picture.Page)}[/]"
         );

@@ -10,7 +10,7 @@ internal sealed class PlainView(TextWriter writer) : IDemoView
 
     public void Event(string text) => writer.WriteLine(text);
 
-    public void Show(DemoPicture picture)
+    public void Show(DemoView picture)
     {
         if (picture.Elapsed < nextLine)
         {
@@ -18,7 +18,7 @@ internal sealed class PlainView(TextWriter writer) : IDemoView
         }
 
         nextLine = picture.Elapsed + TimeSpan.FromSeconds(2);
-        NodePicture? leader = picture.Nodes.FirstOrDefault(n => n.Status?.Role == NodeRoleText.Of(NodeRole.Leader));
+        NodeView? leader = picture.Nodes.FirstOrDefault(n => n.Status?.Role == NodeRoleText.Of(NodeRole.Leader));
         string down = string.Join(' ', picture.Nodes.Where(n => !n.IsRunning).Select(n => n.Datacenter).Distinct());
         writer.WriteLine(
             string.Create(

@@ -48,7 +48,7 @@ internal sealed class NodeHost
         this.open = open;
         this.output = output;
         this.time = time ?? TimeProvider.System;
-        systemd = new ServiceManager(Say);
+        systemd = new ServiceManager(Print);
     }
 
     /// <summary>
@@ -58,12 +58,12 @@ internal sealed class NodeHost
     {
         foreach (string warning in settings.Warnings)
         {
-            Say("warning: " + warning);
+            Print("warning: " + warning);
         }
 
         if (FileDescriptors.Limit < ConnectionBudget.Comfortable)
         {
-            Say(
+            Print(
                 $"warning: this process may open {FileDescriptors.Limit} files and sockets, which leaves few for clients. Raise the limit to {ConnectionBudget.Comfortable} or more (LimitNOFILE= in a unit of systemd, ulimit -n in a shell)"
             );
         }
@@ -136,9 +136,9 @@ internal sealed class NodeHost
     {
         RefuseToFormWhatExists();
         using ClaimedPorts claimed = NodeServer.RequireFreePorts(settings);
-        using NodeTracing? tracing = NodeTracing.Start(settings, loggers, Say);
-        TlsPort? tls = NodeCertificates.OpenClients(settings, loggers, Say);
-        NodeCertificates.CheckPeers(settings, loggers, Say);
+        using NodeTracing? tracing = NodeTracing.Start(settings, loggers, Print);
+        TlsPort? tls = NodeCertificates.OpenClients(settings, loggers, Print);
+        NodeCertificates.CheckPeers(settings, loggers, Print);
         (ILoomReplica store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token).ConfigureAwait(false);
         claimed.Dispose();
         Task ready = AnnounceWhenReadyAsync(store, server, stopping.Token);
@@ -147,7 +147,7 @@ internal sealed class NodeHost
         {
             await stopping.CancelAsync().ConfigureAwait(false);
             await ready.ConfigureAwait(false);
-            Say($"error: this member serves nothing more: {failure}");
+            Print($"error: this member serves nothing more: {failure}");
             using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
             await EndAsync(store, server, drained.Token)
                 .WaitAsync(StopLimit, time, CancellationToken.None)
@@ -260,7 +260,7 @@ internal sealed class NodeHost
                     // The quorum may need members that are started only when this start has returned.
                     string waiting = WaitingFor(store.Status);
                     systemd.Started(waiting);
-                    Say(waiting);
+                    Print(waiting);
                 }
 
                 await Task.Delay(50, stop).ConfigureAwait(false);
@@ -269,10 +269,10 @@ internal sealed class NodeHost
             // Not the ready line: what the cluster can lose changes, and systemd would go on showing it.
             systemd.Started($"serves {string.Join(' ', server.Addresses.Bound)}; loom status shows the cluster");
             await HearVotersAsync(store, stop).ConfigureAwait(false);
-            Say(ReadyLine(store.Status, server.Addresses));
+            Print(ReadyLine(store.Status, server.Addresses));
             if (await OpenClientPort.FindAsync(store, settings, stop).ConfigureAwait(false) is { } open)
             {
-                Say("warning: " + open);
+                Print("warning: " + open);
             }
         }
         catch (OperationCanceledException)
@@ -299,7 +299,7 @@ internal sealed class NodeHost
 
     private async Task<int> StopAsync(ILoomReplica store, NodeServer server)
     {
-        Say("stopping: handing over, draining, closing");
+        Print("stopping: handing over, draining, closing");
         systemd.Stopping();
         server.Health.Stopping = true;
         Task limit = Task.Delay(StopLimit, time);
@@ -307,11 +307,11 @@ internal sealed class NodeHost
         if (await Task.WhenAny(end, limit).ConfigureAwait(false) == end)
         {
             await end.ConfigureAwait(false);
-            Say("stopped");
+            Print("stopped");
         }
         else
         {
-            Say($"warning: not closed within {StopLimit.TotalSeconds} s; leaving now, which the log survives");
+            Print($"warning: not closed within {StopLimit.TotalSeconds} s; leaving now, which the log survives");
         }
 
         return ExitCode.Ok;
@@ -332,7 +332,7 @@ internal sealed class NodeHost
             }
             catch (Exception exception) when (exception is LoomException or OperationCanceledException)
             {
-                Say($"warning: leadership was not handed over ({exception.Message}); the others will elect");
+                Print($"warning: leadership was not handed over ({exception.Message}); the others will elect");
             }
         }
 
@@ -414,5 +414,5 @@ internal sealed class NodeHost
         );
     }
 
-    private void Say(string line) => output.WriteLine("loom: " + line);
+    private void Print(string line) => output.WriteLine("loom: " + line);
 }

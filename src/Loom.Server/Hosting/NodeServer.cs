@@ -25,11 +25,11 @@ namespace Loom.Server.Hosting;
 /// </summary>
 internal sealed class NodeServer : IAsyncDisposable
 {
-    // Bytes a second. Kestrel gives a write the time that it needs at this rate, and at least the patience.
+    // Bytes a second. Kestrel gives a write the time that it needs at this rate, and at least the timeout.
     private const double SlowestClient = 16 * 1024;
 
     // Seconds. Kestrel looks once a second and takes nothing shorter.
-    private const double LeastPatience = 1.5;
+    private const double LeastTimeout = 1.5;
 
     private readonly WebApplication application;
 
@@ -50,7 +50,7 @@ internal sealed class NodeServer : IAsyncDisposable
     /// <summary>
     /// How long a stop waits for the last words of streams. They take milliseconds, unless a client does not read.
     /// </summary>
-    public TimeSpan StreamsPatience { get; set; } = TimeSpan.FromMilliseconds(300);
+    public TimeSpan StreamsTimeout { get; set; } = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
     /// Binds and serves, once the store is open. Until then it prepares gRPC's methods, which takes a quarter of a start.
@@ -70,8 +70,8 @@ internal sealed class NodeServer : IAsyncDisposable
     )
     {
         CrossOrigin crossOrigin = new(settings);
-        RequestRoom room = RequestRoom.For(settings.Limits);
-        CallBodies bodies = new(room, settings.Limits);
+        RequestBudget budget = RequestBudget.For(settings.Limits);
+        CallBodies bodies = new(budget, settings.Limits);
 
         // Empty: the usual builders read appsettings.json and watch the working directory with all folders below it.
         // Clearing their sources does not end the watch. The data directory is often there:
@@ -102,7 +102,7 @@ internal sealed class NodeServer : IAsyncDisposable
             services.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Server.Port")
         ));
         builder.WebHost.UseSockets(sockets =>
-            sockets.CreateBoundListenSocket = endpoint => KeptAlive.Listen(endpoint, settings.Limits.AnswerPatience)
+            sockets.CreateBoundListenSocket = endpoint => TcpKeepAlive.Listen(endpoint, settings.Limits.ResponseTimeout)
         );
 
         // With the host's options and no others: only those have Kestrel's pool of memory. Kestrel takes the listeners
@@ -135,17 +135,17 @@ internal sealed class NodeServer : IAsyncDisposable
             application.MapHttpApi(
                 store,
                 bodies,
-                settings.EnableGateway ? new JsonGateway(settings.Limits, room) : null
+                settings.EnableGateway ? new JsonGateway(settings.Limits, budget) : null
             );
             if (settings.EnablePage)
             {
-                LoomPage.Map(application, store, settings.HostWhitelist, room);
+                LoomDashboard.Map(application, store, settings.HostWhitelist, budget);
             }
 
             application.Services.GetRequiredService<NodeMetrics>().Start();
             application
-                .Services.GetRequiredService<PortAnswers>()
-                .Start(() => NodePortFacts.Of(settings), tls is null ? null : () => tls.Certificates);
+                .Services.GetRequiredService<PortRpcHandlers>()
+                .Start(() => NodePortReport.Of(settings), tls is null ? null : () => tls.Certificates);
             await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
             return new NodeServer(application);
         }
@@ -195,7 +195,7 @@ internal sealed class NodeServer : IAsyncDisposable
     {
         await application
             .Services.GetRequiredService<OpenStreams>()
-            .EndAsync(StreamsPatience, cancellationToken)
+            .EndAsync(StreamsTimeout, cancellationToken)
             .ConfigureAwait(false);
         try
         {
@@ -251,10 +251,10 @@ internal sealed class NodeServer : IAsyncDisposable
         limits.MinRequestBodyDataRate = null;
 
         // For streams of HTTP/2 whose client opens no window; a connection that takes nothing at all is the kernel's
-        // (KeptAlive). Nothing is measured while nothing is to be sent.
+        // (TcpKeepAlive). Nothing is measured while nothing is to be sent.
         limits.MinResponseDataRate = new MinDataRate(
             SlowestClient,
-            TimeSpan.FromSeconds(Math.Max(LeastPatience, settings.Limits.AnswerPatience.TotalSeconds))
+            TimeSpan.FromSeconds(Math.Max(LeastTimeout, settings.Limits.ResponseTimeout.TotalSeconds))
         );
         limits.Http2.MaxStreamsPerConnection = settings.MaxConcurrentStreams;
         limits.Http2.InitialConnectionWindowSize = 4 * 1024 * 1024;
@@ -292,7 +292,7 @@ internal sealed class NodeServer : IAsyncDisposable
                     listen.Use(next => connection => port.RunAsync(next, connection));
                 }
 
-                listen.Use(next => connection => OrderlyEnd.RunAsync(next, connection));
+                listen.Use(next => connection => GracefulClose.RunAsync(next, connection));
             }
 
             if (uri.Host == "localhost")

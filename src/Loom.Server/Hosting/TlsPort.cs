@@ -12,21 +12,21 @@ namespace Loom.Server.Hosting;
 
 /// <summary>
 /// TLS of a client port: certificates as they are at each handshake (<see cref="TlsFiles"/>), a time for handshakes,
-/// and an answer for clients that speak cleartext here.
+/// and a response for clients that speak cleartext here.
 /// </summary>
 internal sealed class TlsPort(TlsFiles files, ILogger log)
 {
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
     // Go's server says this, so etcd does.
-    private static readonly byte[] CleartextAnswer =
+    private static readonly byte[] CleartextResponse =
         "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"u8.ToArray();
     private const byte HandshakeRecord = 0x16;
 
     private readonly SeldomLine line = new();
 
     /// <summary>What the port shows and trusts now. That is not what the files hold, if those cannot be used.</summary>
-    public IReadOnlyList<CertificateFacts> Certificates => CertificateFacts.InUse("client", files);
+    public IReadOnlyList<CertificateReport> Certificates => CertificateReport.InUse("client", files);
 
     /// <summary>Puts TLS before HTTP on a listening address.</summary>
     public void Use(ListenOptions listen, ClientConnections connections)
@@ -105,7 +105,9 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
                 Complain(connection, "it speaks cleartext, and this port speaks TLS: its URL must begin with https");
                 if (http1)
                 {
-                    await connection.Transport.Output.WriteAsync(CleartextAnswer, silence.Token).ConfigureAwait(false);
+                    await connection
+                        .Transport.Output.WriteAsync(CleartextResponse, silence.Token)
+                        .ConfigureAwait(false);
                 }
             }
 

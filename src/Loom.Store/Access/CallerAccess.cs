@@ -8,15 +8,15 @@ using Loom.Store.State;
 namespace Loom.Store.Access;
 
 /// <summary>
-/// One identity before the store: finds out who calls, signs what is proposed, and judges what is read. The rules are
-/// <see cref="Authorisation"/>'s; here is only when they are asked.
-/// A write is judged when it is applied. It is also judged before, and once more after all that was committed is
+/// One identity before the store: finds out who calls, signs what is proposed, and checks what is read. The rules are
+/// <see cref="Authorization"/>'s; here is only when they are asked.
+/// A write is checked when it is applied. It is also checked before, and once more after all that was committed is
 /// applied here, so that what is forbidden costs the log nothing and what was just permitted works.
 /// </summary>
 internal sealed class CallerAccess
 {
     /// <summary>
-    /// Users and roles may change while a call is under way, and then it is judged again; so often, then the caller is
+    /// Users and roles may change while a call is under way, and then it is checked again; so often, then the caller is
     /// told.
     /// </summary>
     private const int MaxTries = 8;
@@ -45,7 +45,7 @@ internal sealed class CallerAccess
     /// <summary>Passwords take turns, those of all callers together.</summary>
     public PasswordHashes Passwords { get; }
 
-    /// <summary>The caller is the embedding process, which is not judged.</summary>
+    /// <summary>The caller is the embedding process, which is not checked.</summary>
     public bool Trusts => identity is null;
 
     /// <summary>
@@ -55,7 +55,7 @@ internal sealed class CallerAccess
 
     /// <summary>
     /// Users and roles as this member has published them, also while it serves no read. A write that it passes on is
-    /// judged in apply. These users and roles also decide which callers may see the member's status.
+    /// checked in apply. These users and roles also decide which callers may see the member's status.
     /// A member that has no state yet knows no users. So it tells its status to every caller, and its reads give the
     /// reason (S4).
     /// </summary>
@@ -72,7 +72,7 @@ internal sealed class CallerAccess
     {
         if (Replica.IsClosed && Trusts)
         {
-            throw Faults.Disposed();
+            throw NodeErrors.Disposed();
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class CallerAccess
         Replica.Check(command);
         if (identity is not null && (identity != LoomIdentity.Anonymous || Auth.State.IsEnabled))
         {
-            return ProposeJudgedAsync(command, cancellationToken);
+            return ProposeAuthorizedAsync(command, cancellationToken);
         }
 
         // The way of most calls where no caller is asked for. Authentication may have been enabled by now: that is seen
@@ -131,10 +131,10 @@ internal sealed class CallerAccess
     }
 
     /// <summary>
-    /// Proposes a command as the caller's. Proposes it again when it was judged by users and roles which are others by
+    /// Proposes a command as the caller's. Proposes it again when it was checked by users and roles which are others by
     /// now: nothing of it was applied then.
     /// </summary>
-    private async ValueTask<ProposalResult> ProposeJudgedAsync(Command command, CancellationToken cancellationToken)
+    private async ValueTask<ProposalResult> ProposeAuthorizedAsync(Command command, CancellationToken cancellationToken)
     {
         if (identity!.TokenIndex > 0 && !Replica.HasCaughtUp)
         {
@@ -156,7 +156,7 @@ internal sealed class CallerAccess
             {
                 return await ProposeAsync(Sign(command, caller), caller, cancellationToken).ConfigureAwait(false);
             }
-            catch (LoomException fault) when (tries < MaxTries && IsJudgedAnew(fault, caller)) { }
+            catch (LoomException exception) when (tries < MaxTries && IsAuthorizedAgain(exception, caller)) { }
         }
     }
 
@@ -206,14 +206,14 @@ internal sealed class CallerAccess
     {
         if (identity is not null && auth.IsEnabled)
         {
-            RequireJudged(auth, range);
+            RequireAuthorized(auth, range);
         }
     }
 
-    private void RequireJudged(AuthState auth, KeyRange range) =>
+    private void RequireAuthorized(AuthState auth, KeyRange range) =>
         Require(
             auth,
-            (state, user) => Authorisation.CheckRead(state, user, range),
+            (state, user) => Authorization.CheckRead(state, user, range),
             (_, _) => new Denial("read", range)
         );
 
@@ -224,8 +224,8 @@ internal sealed class CallerAccess
         {
             Require(
                 auth,
-                (state, user) => Authorisation.CheckRead(state, user, transaction, NoLeases),
-                (state, user) => Authorisation.FirstDenial(new TransactionCommand(transaction), user, state, NoLeases)
+                (state, user) => Authorization.CheckRead(state, user, transaction, NoLeases),
+                (state, user) => Authorization.FirstDenial(new TransactionCommand(transaction), user, state, NoLeases)
             );
         }
     }
@@ -280,11 +280,11 @@ internal sealed class CallerAccess
     // A read-only transaction puts nothing.
     private static readonly LeaseTable NoLeases = new();
 
-    private bool IsJudgedAnew(LoomException fault, Caller caller) =>
-        fault.Code == LoomErrorCode.AuthRevisionOld
+    private bool IsAuthorizedAgain(LoomException exception, Caller caller) =>
+        exception.Code == LoomErrorCode.AuthRevisionOld
         // It was proposed before this replica knew that authentication is enabled.
         || (
-            fault.Code == LoomErrorCode.AuthenticationRequired
+            exception.Code == LoomErrorCode.AuthenticationRequired
             && caller.IsAnonymous
             && identity != LoomIdentity.Anonymous
         );
@@ -297,20 +297,20 @@ internal sealed class CallerAccess
     {
         // As on etcd, a caller without permission hears of the fault in the request first.
         RequireKeys(command);
-        LoomErrorCode refusal = Judge(command);
+        LoomErrorCode refusal = Authorize(command);
         if (refusal is not (0 or LoomErrorCode.AuthRevisionOld))
         {
             // It may have been permitted where the caller comes from: asked through the quorum, which costs the log
-            // nothing, the answer is as good as that of an entry.
+            // nothing, the response is as good as that of an entry.
             await Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             refusal =
                 Auth.State.Revision != caller!.AuthRevision && !caller.IsAnonymous
                     ? LoomErrorCode.AuthRevisionOld
-                    : Judge(command);
+                    : Authorize(command);
             if (refusal != 0)
             {
                 throw Refuse(refusal, Auth.State, caller, (auth, user) =>
-                    Authorisation.FirstDenial(command, user, auth, Replica.Machine)
+                    Authorization.FirstDenial(command, user, auth, Replica.Machine)
                 );
             }
         }
@@ -330,14 +330,14 @@ internal sealed class CallerAccess
 
     private static void RequireKeys(Command command)
     {
-        if (RequestChecks.CheckKeys(command) is { } fault)
+        if (RequestChecks.CheckKeys(command) is { } exception)
         {
-            throw Refusals.ToException(fault);
+            throw Refusals.ToException(exception);
         }
     }
 
     // Each lease is looked at under the applier's lock by itself, so that a large transaction does not hold writes up.
-    private LoomErrorCode Judge(Command command) => Authorisation.Check(command, Auth.State, Replica.Machine);
+    private LoomErrorCode Authorize(Command command) => Authorization.Check(command, Auth.State, Replica.Machine);
 
     private async ValueTask<Caller> IdentifyAsync(CancellationToken cancellationToken)
     {

@@ -5,7 +5,7 @@ using Loom.Store.State;
 namespace Loom.Store.Access;
 
 /// <summary>
-/// The identity behind a stream of watches. A watch is judged when it begins, as in etcd, and again, unlike there,
+/// The identity behind a stream of watches. A watch is checked when it begins, as in etcd, and again, unlike there,
 /// before each batch of its events: a permission that was taken away holds for everything applied after it. The token
 /// is looked at only when a watch begins: a watch lives longer than a token. But not longer than the user who began it:
 /// one who was deleted, or has another password, ends it, and the next of the name reads nothing of it.
@@ -31,13 +31,13 @@ internal sealed class CallerWatches(CallerAccess access)
 
             LoomErrorCode refusal =
                 auth.FindUser(first.Name) is { } user && Reader.Of(user) == first
-                    ? Authorisation.CheckRead(auth, user, range)
+                    ? Authorization.CheckRead(auth, user, range)
                     : LoomErrorCode.InvalidToken;
             return refusal == 0 ? null : Refusals.ToException(refusal);
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
-            return fault;
+            return exception;
         }
     }
 

@@ -7,7 +7,7 @@ namespace Loom.Store.Access;
 /// Passwords and their hashes (bcrypt, as etcd's: hashes of either are the other's). Each takes tens of milliseconds of
 /// a core on purpose, so it happens outside of the log and off the applier's thread, for no more than half of the cores
 /// at a time, and behind all other work of the member (<see cref="YieldingThread"/>): a flood of logins must not take
-/// the member down. Who waits for a place, and in which order, is <see cref="PasswordTurns"/>'s.
+/// the member down. Who waits for a place, and in which order, is <see cref="PasswordHashQueue"/>'s.
 /// </summary>
 /// <param name="cost">Each more doubles the time.</param>
 internal sealed class PasswordHashes(int cost)
@@ -20,7 +20,7 @@ internal sealed class PasswordHashes(int cost)
     // An origin of their own: no address is spelled so.
     private const string NewPasswords = "new";
 
-    private readonly PasswordTurns turns = new(Math.Max(1, Environment.ProcessorCount / 2), MaxWaiting);
+    private readonly PasswordHashQueue turns = new(Math.Max(1, Environment.ProcessorCount / 2), MaxWaiting);
     private readonly Lazy<string> decoy = new(() => BCrypt.Net.BCrypt.HashPassword("no user's", cost));
 
     /// <summary>Of a new password, which root sets: it waits for no login.</summary>
@@ -28,7 +28,7 @@ internal sealed class PasswordHashes(int cost)
     {
         if (Encoding.UTF8.GetByteCount(password) > MaxPasswordBytes)
         {
-            throw Faults.LongPassword(MaxPasswordBytes);
+            throw NodeErrors.LongPassword(MaxPasswordBytes);
         }
 
         return await RunAsync(

@@ -23,7 +23,7 @@ internal static class YieldingThread
     public static T Run<T>(Func<T> work)
     {
         T result = default!;
-        ExceptionDispatchInfo? fault = null;
+        ExceptionDispatchInfo? error = null;
         Thread thread = new(() =>
         {
             try
@@ -36,11 +36,11 @@ internal static class YieldingThread
 
                 result = work();
             }
-#pragma warning disable CA1031 // The caller's to judge: it is thrown there.
+#pragma warning disable CA1031 // The caller's to check: it is thrown there.
             catch (Exception exception)
 #pragma warning restore CA1031
             {
-                fault = ExceptionDispatchInfo.Capture(exception);
+                error = ExceptionDispatchInfo.Capture(exception);
             }
         })
         {
@@ -49,7 +49,7 @@ internal static class YieldingThread
         };
         thread.Start();
         thread.Join();
-        fault?.Throw();
+        error?.Throw();
         return result;
     }
 }

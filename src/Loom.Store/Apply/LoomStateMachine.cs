@@ -62,7 +62,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     public StateGeneration Serving =>
         Current switch
         {
-            { IsCondemned: true } => throw Faults.Condemned(),
+            { IsCondemned: true } => throw NodeErrors.Condemned(),
             StateGeneration state => IsAwaitedIn(state)
                 ? throw Refusals.ToException(LoomErrorCode.StateAwaited)
                 : state,

@@ -122,9 +122,9 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         {
             files.Flush();
         }
-        catch (Exception fault) when (DiskFailure.Is(fault))
+        catch (Exception exception) when (DiskFailure.Is(exception))
         {
-            Complain(fault);
+            Complain(exception);
         }
     }
 
@@ -150,7 +150,7 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
             loss = null;
             files.Trim();
         }
-        catch (Exception fault) when (DiskFailure.Is(fault))
+        catch (Exception exception) when (DiskFailure.Is(exception))
         {
             if (lostAs == GapReason.None)
             {
@@ -161,13 +161,13 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
                 loss = new AuditLoss(last, lostAs);
             }
 
-            Complain(fault);
+            Complain(exception);
         }
 
         frames.Clear();
     }
 
-    private void Complain(Exception fault)
+    private void Complain(Exception exception)
     {
         if (Environment.TickCount64 >= Volatile.Read(ref complainAt))
         {
@@ -175,7 +175,7 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
             log.LogError(
                 AuditEvents.AuditNotWritten,
                 "The audit feed cannot be written here, and may have a gap: {Reason}. Writes go on. Free space on that disk or mend it, and read the feed of another member",
-                fault.Message
+                exception.Message
             );
         }
     }

@@ -261,7 +261,7 @@ internal sealed class AuditFiles(string dataDirectory, long retentionBytes, stri
             RandomAccess.Write(file, frames.Span, 0);
             Posix.FlushDirectory(folder);
         }
-        catch (Exception fault) when (DiskFailure.Is(fault))
+        catch (Exception exception) when (DiskFailure.Is(exception))
         {
             file.Dispose();
             File.Delete(path);

@@ -142,11 +142,11 @@ internal sealed class AuditReader
         {
             return false;
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new LoomException(
                 LoomErrorCode.Failed,
-                $"The audit feed cannot be read here: {fault.Message} Try again, or ask another member."
+                $"The audit feed cannot be read here: {exception.Message} Try again, or ask another member."
             );
         }
     }

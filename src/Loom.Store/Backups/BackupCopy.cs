@@ -32,7 +32,7 @@ internal sealed class BackupCopy(Stream source, Stream target, CancellationToken
         }
         catch (RaftException exception)
         {
-            throw Faults.OfBackup(Name, exception);
+            throw NodeErrors.OfBackup(Name, exception);
         }
     }
 

@@ -79,9 +79,9 @@ internal static class BackupFile
                     Report = backup.Report with { KeyId = keyId, Bytes = new FileInfo(path).Length },
                 };
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.OfBackup(path, fault);
+            throw NodeErrors.OfBackup(path, exception);
         }
     }
 
@@ -178,7 +178,7 @@ internal static class BackupFile
     {
         if (Directory.Exists(path) || (!overwrite && File.Exists(path)))
         {
-            throw Faults.TargetExists(path);
+            throw NodeErrors.TargetExists(path);
         }
     }
 

@@ -36,9 +36,9 @@ internal static class BackupListing
                 }
                 : null;
         }
-        catch (Exception fault)
-            when (fault is FileNotFoundException
-                || (name is null && fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception)
+            when (exception is FileNotFoundException
+                || (name is null && exception is IOException or UnauthorizedAccessException)
             )
         {
             // Retention has deleted it a moment ago, or it is the file of another program.

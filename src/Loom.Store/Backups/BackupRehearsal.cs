@@ -26,9 +26,9 @@ internal static class BackupRehearsal
                     $"The test restore gave {state.Index.LiveKeys} keys and {state.Content.Sums}. The backup names {backup.Header.LiveKeys} keys and {backup.Header.Content}. Use another backup."
                 );
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.OfBackup(path, fault);
+            throw NodeErrors.OfBackup(path, exception);
         }
     }
 

@@ -137,7 +137,7 @@ internal static class CommandReader
         return new PutOperation(key, value)
         {
             Lease = reader.ReadInt64(),
-            PreviousPair = (flags & 1) != 0,
+            PreviousValue = (flags & 1) != 0,
             IgnoreValue = (flags & 2) != 0,
             IgnoreLease = (flags & 4) != 0,
         };
@@ -147,7 +147,7 @@ internal static class CommandReader
     {
         Expect(ref reader, 3, "delete");
         int flags = ReadFlags(ref reader, 1);
-        return new DeleteOperation(ReadRange(ref reader)) { PreviousPairs = flags != 0 };
+        return new DeleteOperation(ReadRange(ref reader)) { PreviousValues = flags != 0 };
     }
 
     /// <summary>

@@ -163,7 +163,7 @@ internal static class CommandWriter
     private static void Write(ref MessagePackWriter writer, PutOperation put)
     {
         writer.WriteArrayHeader(4);
-        writer.Write((put.PreviousPair ? 1 : 0) | (put.IgnoreValue ? 2 : 0) | (put.IgnoreLease ? 4 : 0));
+        writer.Write((put.PreviousValue ? 1 : 0) | (put.IgnoreValue ? 2 : 0) | (put.IgnoreLease ? 4 : 0));
         writer.Write(put.Key.Span);
         writer.Write(put.Value.Span);
         writer.Write(put.Lease);
@@ -172,7 +172,7 @@ internal static class CommandWriter
     private static void Write(ref MessagePackWriter writer, DeleteOperation delete)
     {
         writer.WriteArrayHeader(3);
-        writer.Write(delete.PreviousPairs ? 1 : 0);
+        writer.Write(delete.PreviousValues ? 1 : 0);
         Write(ref writer, delete.Range);
     }
 

@@ -18,13 +18,13 @@ internal sealed class CertificateMonitor : IDisposable
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LogInterval = TimeSpan.FromDays(1);
 
-    private readonly Func<IReadOnlyList<CertificateFacts>> inUse;
+    private readonly Func<IReadOnlyList<CertificateReport>> inUse;
     private readonly ILogger log;
     private readonly TimeProvider time;
     private readonly Meter meter;
     private readonly ITimer timer;
     private readonly Lock gate = new();
-    private volatile IReadOnlyList<CertificateFacts> certificates = [];
+    private volatile IReadOnlyList<CertificateReport> certificates = [];
     private volatile string[] warnings = [];
     private DateTimeOffset logged;
 
@@ -35,7 +35,7 @@ internal sealed class CertificateMonitor : IDisposable
     /// <param name="time">The clock.</param>
     public CertificateMonitor(
         string port,
-        Func<IReadOnlyList<CertificateFacts>> inUse,
+        Func<IReadOnlyList<CertificateReport>> inUse,
         MeterOptions meter,
         ILogger log,
         TimeProvider time
@@ -68,7 +68,7 @@ internal sealed class CertificateMonitor : IDisposable
         meter.Dispose();
     }
 
-    private static string Warning(CertificateFacts certificate, DateTimeOffset now)
+    private static string Warning(CertificateReport certificate, DateTimeOffset now)
     {
         string file = certificate.File.Length > 0 ? $" in {certificate.File}" : "";
         string end = certificate.NotAfter.ToString("u", CultureInfo.InvariantCulture);
@@ -78,7 +78,7 @@ internal sealed class CertificateMonitor : IDisposable
     }
 
     /// <summary>Of several intermediates, the one that ends first.</summary>
-    private IEnumerable<Measurement<long>> Measure(Func<CertificateFacts, DateTimeOffset> moment) =>
+    private IEnumerable<Measurement<long>> Measure(Func<CertificateReport, DateTimeOffset> moment) =>
         certificates
             .OrderBy(certificate => certificate.NotAfter)
             .DistinctBy(certificate => certificate.Use)

@@ -10,11 +10,11 @@ internal static class StoreEvents
     public static readonly EventId LeaseExpiryRetried = new(3002, nameof(LeaseExpiryRetried));
     public static readonly EventId HistoryDroppedForQuota = new(3003, nameof(HistoryDroppedForQuota));
     public static readonly EventId HistoryNotDropped = new(3004, nameof(HistoryNotDropped));
-    public static readonly EventId DutiesFailed = new(3005, nameof(DutiesFailed));
+    public static readonly EventId MaintenanceFailed = new(3005, nameof(MaintenanceFailed));
     public static readonly EventId LeaderDiskLow = new(3006, nameof(LeaderDiskLow));
     public static readonly EventId NoMajorityAgrees = new(3007, nameof(NoMajorityAgrees));
     public static readonly EventId Compacted = new(3008, nameof(Compacted));
-    public static readonly EventId DutyRetried = new(3009, nameof(DutyRetried));
+    public static readonly EventId MaintenanceRetried = new(3009, nameof(MaintenanceRetried));
     public static readonly EventId PutsAccepted = new(3010, nameof(PutsAccepted));
     public static readonly EventId PutsRefused = new(3011, nameof(PutsRefused));
     public static readonly EventId AlarmRaised = new(3012, nameof(AlarmRaised));

@@ -4,7 +4,7 @@ using Loom.Raft;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// Asks the other members for their events, and answers them. The question is a time, and the answer a row of slots:
+/// Asks the other members for their events, and answers them. The request is a time, and the response a row of slots:
 /// 512,000 bytes at most. A later version may add bytes behind the time.
 /// </summary>
 internal sealed class ClusterEvents : IDisposable
@@ -12,7 +12,7 @@ internal sealed class ClusterEvents : IDisposable
     private const string Topic = "loom.events";
 
     // A member that hangs must not hold up the view of an incident for long.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private readonly EventJournal journal;
     private readonly IRaftNode node;
@@ -22,20 +22,20 @@ internal sealed class ClusterEvents : IDisposable
     public ClusterEvents(EventJournal journal, IRaftNode node, LoomOptions options)
     {
         (this.journal, this.node, this.options) = (journal, node, options);
-        answering = node.Questions.Answer(Topic, (question, _) => new(Answer(question.Span)));
+        answering = node.Rpc.Handle(Topic, (request, _) => new(Respond(request.Span)));
     }
 
     /// <summary>The events of this member and of those that answer, the oldest first.</summary>
     public async Task<IReadOnlyList<LoomEvent>> GatherAsync(DateTimeOffset since, CancellationToken cancellationToken)
     {
-        byte[] question = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(question, since.UtcTicks);
+        byte[] request = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(request, since.UtcTicks);
         MemberId self = node.Status.MemberId;
         IReadOnlyList<Member> members = node.Configuration.Members;
-        MemberAnswer[] answers = await Task.WhenAll(
+        MemberResponse[] responses = await Task.WhenAll(
                 members
                     .Where(member => member.Id != self)
-                    .Select(member => node.Questions.AskAsync(member.Id, Topic, question, Patience, cancellationToken))
+                    .Select(member => node.Rpc.CallAsync(member.Id, Topic, request, Timeout, cancellationToken))
             )
             .ConfigureAwait(false);
 
@@ -47,10 +47,10 @@ internal sealed class ClusterEvents : IDisposable
                 Show(kept, here?.Name ?? options.Name, here?.Datacenter ?? options.Datacenter ?? options.Name)
             );
         IEnumerable<LoomEvent> others =
-            from answer in answers
-            where answer.Problem is null
-            from kept in KeptEvent.ReadAll(answer.Bytes.Span).OfType<KeptEvent>()
-            select Show(kept, answer.Member.Name, answer.Member.Datacenter);
+            from response in responses
+            where response.Problem is null
+            from kept in KeptEvent.ReadAll(response.Bytes.Span).OfType<KeptEvent>()
+            select Show(kept, response.Member.Name, response.Member.Datacenter);
         return [.. own.Concat(others).OrderBy(shown => shown.Time)];
     }
 
@@ -68,9 +68,9 @@ internal sealed class ClusterEvents : IDisposable
             Text = kept.Text,
         };
 
-    private byte[] Answer(ReadOnlySpan<byte> question)
+    private byte[] Respond(ReadOnlySpan<byte> request)
     {
-        _ = BinaryPrimitives.TryReadInt64LittleEndian(question, out long ticks);
+        _ = BinaryPrimitives.TryReadInt64LittleEndian(request, out long ticks);
         List<KeptEvent> events = journal.Since(
             new DateTimeOffset(Math.Clamp(ticks, 0, DateTimeOffset.MaxValue.UtcTicks), TimeSpan.Zero)
         );

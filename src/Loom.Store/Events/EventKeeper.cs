@@ -14,7 +14,7 @@ internal sealed class EventKeeper : IAsyncDisposable
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     // How long closing waits for the last write. After that the member closes without it.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     private readonly EventJournal journal;
     private readonly IRaftNode node;
@@ -34,7 +34,7 @@ internal sealed class EventKeeper : IAsyncDisposable
         changes = new StatusChanges(log);
         Cluster = new ClusterEvents(journal, node, options);
         Restore();
-        changes.Look(node.Status, node.Configuration);
+        changes.Tick(node.Status, node.Configuration);
         Save();
         running = Task.Factory.StartNew(
             Run,
@@ -77,7 +77,7 @@ internal sealed class EventKeeper : IAsyncDisposable
     {
         Cluster.Dispose();
         stopping.TrySetResult();
-        await running.WaitAsync(Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         isAbandoned = true;
     }
 
@@ -112,11 +112,11 @@ internal sealed class EventKeeper : IAsyncDisposable
         {
             while (!stopping.Task.Wait(Pause))
             {
-                changes.Look(node.Status, node.Configuration);
+                changes.Tick(node.Status, node.Configuration);
                 Save();
             }
 
-            changes.Look(node.Status, node.Configuration);
+            changes.Tick(node.Status, node.Configuration);
             log.LogInformation(JournalEvents.MemberStops, "This member stops");
             Save();
         }
@@ -140,7 +140,7 @@ internal sealed class EventKeeper : IAsyncDisposable
         {
             use();
         }
-        catch (Exception fault) when (DiskFailure.Is(fault))
+        catch (Exception exception) when (DiskFailure.Is(exception))
         {
             if (!hasComplained)
             {
@@ -148,7 +148,7 @@ internal sealed class EventKeeper : IAsyncDisposable
                 log.LogWarning(
                     JournalEvents.JournalNotKept,
                     "The file of events cannot be used, so a restart may lose events: {Reason}",
-                    fault.Message
+                    exception.Message
                 );
             }
         }

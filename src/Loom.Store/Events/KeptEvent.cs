@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// An event of this member, and its slot of 512 bytes (docs/contribute/data-files.md). The file and the answer to
+/// An event of this member, and its slot of 512 bytes (docs/contribute/data-files.md). The file and the response to
 /// another member are both rows of such slots. Each has its own checksum, so damage costs one event.
 /// </summary>
 /// <param name="Number">Grows with each event, also over restarts. The clock may go back; this does not.</param>

@@ -15,7 +15,7 @@ internal sealed class StatusChanges(ILogger log)
     private long ledTerm;
     private bool noQuorum;
 
-    public void Look(RaftNodeStatus status, Configuration configuration)
+    public void Tick(RaftNodeStatus status, Configuration configuration)
     {
         // Until its cluster has formed a member knows only the list of its settings.
         if (status.ClusterId == 0)
@@ -29,8 +29,8 @@ internal sealed class StatusChanges(ILogger log)
         }
 
         members = configuration;
-        LookAtPeers(status, configuration);
-        LookAtLeader(status, configuration);
+        CheckPeers(status, configuration);
+        CheckLeader(status, configuration);
     }
 
     private static string Title(Member member) =>
@@ -38,7 +38,7 @@ internal sealed class StatusChanges(ILogger log)
 
     private static string RoleOf(Member member) => member.Role.ToString().ToLowerInvariant();
 
-    private void LookAtLeader(RaftNodeStatus status, Configuration configuration)
+    private void CheckLeader(RaftNodeStatus status, Configuration configuration)
     {
         if (!status.Leader.IsNone && status.Term != ledTerm)
         {
@@ -59,7 +59,7 @@ internal sealed class StatusChanges(ILogger log)
         noQuorum = status.NoQuorum;
     }
 
-    private void LookAtPeers(RaftNodeStatus status, Configuration configuration)
+    private void CheckPeers(RaftNodeStatus status, Configuration configuration)
     {
         foreach (PeerStatus peer in status.Peers)
         {

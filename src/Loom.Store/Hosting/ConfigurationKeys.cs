@@ -51,7 +51,7 @@ internal sealed class ConfigurationKeys<T>(string what)
         Action<T, TValue> set
     )
     {
-        setters.Add(name, (target, section, faults) => set(target, read(section, faults)));
+        setters.Add(name, (target, section, errors) => set(target, read(section, errors)));
         return this;
     }
 
@@ -59,8 +59,8 @@ internal sealed class ConfigurationKeys<T>(string what)
     /// <param name="configuration">The section. A whole configuration also holds the keys of others, so only a section
     /// is searched for unknown ones.</param>
     /// <param name="target">What is set.</param>
-    /// <param name="faults">Gets the faults.</param>
-    public void Bind(IConfiguration configuration, T target, List<string> faults)
+    /// <param name="errors">Gets the faults.</param>
+    public void Bind(IConfiguration configuration, T target, List<string> errors)
     {
         foreach (IConfigurationSection child in configuration.GetChildren())
         {
@@ -68,7 +68,7 @@ internal sealed class ConfigurationKeys<T>(string what)
             {
                 if (configuration is IConfigurationSection)
                 {
-                    faults.Add(Unknown(child));
+                    errors.Add(Unknown(child));
                 }
 
                 continue;
@@ -82,11 +82,11 @@ internal sealed class ConfigurationKeys<T>(string what)
 
             try
             {
-                set(target, child, faults);
+                set(target, child, errors);
             }
             catch (ConfigurationException exception)
             {
-                faults.Add($"{exception.Message}: {exception.Fix}.");
+                errors.Add($"{exception.Message}: {exception.Fix}.");
             }
         }
     }

@@ -23,18 +23,18 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
     {
         SortedDictionary<string, string> before = values;
         values = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        LoomException? fault = null;
+        LoomException? exception = null;
         foreach (KeyValue pair in pairs)
         {
             LoomException? wrong = Put(pair);
-            fault ??= wrong;
+            exception ??= wrong;
             if (wrong is not null && TryText(pair.Key) is { } key && before.TryGetValue(key, out string? last))
             {
                 values[key] = last;
             }
         }
 
-        return fault;
+        return exception;
     }
 
     /// <summary>Takes a change; one that is no text changes nothing, and is the fault.</summary>
@@ -75,14 +75,14 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
     {
         if (TryText(pair.Key) is not { } key)
         {
-            return Fault(
+            return Error(
                 $"a key under {options.Prefix} (in hexadecimal digits {Convert.ToHexStringLower(pair.Key.Span)}) is no UTF-8 text"
             );
         }
 
         if (TryText(pair.Value) is not { } value)
         {
-            return Fault(
+            return Error(
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"the value of {key} ({pair.Value.Length} bytes, revision {pair.ModRevision}) is no UTF-8 text"
@@ -94,7 +94,7 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
         return null;
     }
 
-    private LoomException Fault(string what) =>
+    private LoomException Error(string what) =>
         new(
             LoomErrorCode.InvalidConfiguration,
             $"{what}, so it cannot be configuration. Put text there, delete it, or keep binary values under another prefix than {options.Prefix}."

@@ -33,7 +33,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
             catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited)
             {
                 later.Add(source);
-                Say(exception);
+                LogFailure(exception);
             }
         }
 
@@ -68,12 +68,12 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
         catch (LoomException exception)
         {
             // A value that is no text, too: once it is mended in the store, this member goes on by itself.
-            Say(exception);
+            LogFailure(exception);
             return false;
         }
     }
 
-    private void Say(LoomException exception)
+    private void LogFailure(LoomException exception)
     {
         string awaited =
             exception.Code == LoomErrorCode.StateAwaited

@@ -57,11 +57,11 @@ internal static class ConfigurationValues
         );
 
     /// <summary>The text of <c>--initial-cluster</c>, the same in pieces, or an object for each member.</summary>
-    public static IReadOnlyList<InitialMember> Members(IConfigurationSection section, List<string> faults)
+    public static IReadOnlyList<InitialMember> Members(IConfigurationSection section, List<string> errors)
     {
         IConfigurationSection[] children = [.. section.GetChildren()];
         return children.Any(child => child.Value is null)
-            ? [.. children.Select(child => Member(child, faults))]
+            ? [.. children.Select(child => Member(child, errors))]
             : InitialClusterText.Parse(section.Path, string.Join(',', List(section)));
     }
 
@@ -82,10 +82,10 @@ internal static class ConfigurationValues
     public static ConfigurationException Bad(IConfigurationSection section, string expected) =>
         new($"{section.Path} is '{section.Value ?? string.Join(',', List(section))}'", $"use {expected}");
 
-    private static InitialMember Member(IConfigurationSection section, List<string> faults)
+    private static InitialMember Member(IConfigurationSection section, List<string> errors)
     {
         MemberValues member = new();
-        MemberValues.Keys.Bind(section, member, faults);
+        MemberValues.Keys.Bind(section, member, errors);
         return new InitialMember(member.Name, member.Datacenter ?? member.Name, member.Role, member.PeerUrls);
     }
 

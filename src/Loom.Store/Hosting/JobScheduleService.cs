@@ -29,11 +29,11 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
                     .ConfigureAwait(false);
                 return;
             }
-            catch (LoomException fault)
+            catch (LoomException exception)
             {
-                if (pause == LongestPause || !fault.IsTransient)
+                if (pause == LongestPause || !exception.IsTransient)
                 {
-                    log.ScheduleRefused(schedule.Name, jobs.Name, fault.Message);
+                    log.ScheduleRefused(schedule.Name, jobs.Name, exception.Message);
                 }
 
                 await Task.Delay(pause, stoppingToken).ConfigureAwait(false);

@@ -53,10 +53,10 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
                 return;
             }
 #pragma warning disable CA1031 // Whatever ends the worker must not end the host.
-            catch (Exception fault)
+            catch (Exception exception)
 #pragma warning restore CA1031
             {
-                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(fault, jobs.Name);
+                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(exception, jobs.Name);
                 await Task.Delay(RestartDelay, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

@@ -91,11 +91,11 @@ internal sealed class LeaderServiceRunner<
 
         log?.LogInformation(StoreEvents.ServiceLeads, "This process leads {Name} ({Token}).", name, lead.Token);
         long began = Environment.TickCount64;
-        Exception? fault = await RunAsync(lead, ending.Token).ConfigureAwait(false);
+        Exception? error = await RunAsync(lead, ending.Token).ConfigureAwait(false);
         bool ended = ending.IsCancellationRequested;
         await ending.CancelAsync().ConfigureAwait(false);
         await giving.ConfigureAwait(false);
-        if (fault is null or FenceLostException || (fault is OperationCanceledException && ended))
+        if (error is null or FenceLostException || (error is OperationCanceledException && ended))
         {
             log?.LogInformation(
                 StoreEvents.ServiceLeadEnded,
@@ -105,7 +105,7 @@ internal sealed class LeaderServiceRunner<
                     ?? (
                         stopping.IsCancellationRequested
                             ? "the host stops"
-                            : fault?.Message ?? (ended ? "it gives way" : "the service returned")
+                            : error?.Message ?? (ended ? "it gives way" : "the service returned")
                     )
             );
             return true;
@@ -113,7 +113,7 @@ internal sealed class LeaderServiceRunner<
 
         log?.LogError(
             StoreEvents.ServiceFailed,
-            fault,
+            error,
             "The service of {Name} failed. Another process may lead next; this one stands again after a pause.",
             name
         );

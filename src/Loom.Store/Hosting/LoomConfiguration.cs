@@ -47,7 +47,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(RaftOptionTable.ElectionTimeout, (options, value) => options.ElectionTimeout = value)
         .Add(RaftOptionTable.PlacementGoal.Name, Goal, (options, value) => options.PlacementGoal = value)
         .Add(RaftOptionTable.RequestTimeout, (options, value) => options.RequestTimeout = value)
-        .Add(RaftOptionTable.AutopilotPatience, (options, value) => options.AutopilotPatience = value)
+        .Add(RaftOptionTable.AutopilotFailoverDelay, (options, value) => options.AutopilotFailoverDelay = value)
         .Add(RaftOptionTable.PreferredDatacenters.Name, List, (options, value) => options.PreferredDatacenters = value)
         .Add(StoreOptionTable.MaxRequestBytes, (options, value) => options.MaxRequestBytes = value)
         .Add(StoreOptionTable.MaxTransactionOperations, (options, value) => options.MaxTransactionOperations = value)
@@ -72,7 +72,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(StoreOptionTable.PasswordCost, (options, value) => options.PasswordCost = value)
         .Add(RaftOptionTable.TestPeerDelays.Name, Durations, (options, value) => options.TestPeerDelays = value);
 
-    private readonly List<string> faults = [];
+    private readonly List<string> errors = [];
 
     /// <summary>What may stand in the section, for the test that no option is forgotten.</summary>
     internal static IEnumerable<string> KeyNames =>
@@ -80,26 +80,26 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
 
     public ValidateOptionsResult Validate(string? name, LoomOptions options) =>
         (name ?? "") != optionsName ? ValidateOptionsResult.Skip
-        : faults.Count == 0 ? ValidateOptionsResult.Success
-        : ValidateOptionsResult.Fail(faults);
+        : errors.Count == 0 ? ValidateOptionsResult.Success
+        : ValidateOptionsResult.Fail(errors);
 
     public void Bind(LoomOptions options)
     {
-        faults.Clear();
+        errors.Clear();
         if (configuration is IConfigurationSection section && !section.GetChildren().Any())
         {
-            faults.Add(
+            errors.Add(
                 $"The configuration has no settings under {section.Path}: correct the name of the section, or call AddLoom without one for the defaults."
             );
         }
 
-        Keys.Bind(configuration, options, faults);
+        Keys.Bind(configuration, options, errors);
     }
 
-    private static TlsOptions Tls(IConfigurationSection section, List<string> faults)
+    private static TlsOptions Tls(IConfigurationSection section, List<string> errors)
     {
         TlsOptions tls = new();
-        TlsKeys.Bind(section, tls, faults);
+        TlsKeys.Bind(section, tls, errors);
         return tls;
     }
 }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Loom.Store.Hosting;
 
 /// <summary>What a health check asks.</summary>
-internal enum LoomHealthQuestion
+internal enum LoomHealthProbe
 {
     /// <summary>This member has not failed: restarting it would not help.</summary>
     Live,
@@ -21,7 +21,7 @@ internal enum LoomHealthQuestion
 }
 
 /// <summary>Health of this replica, with role, term, lag and datacenters as data.</summary>
-internal sealed class LoomHealthCheck(StoreStart start, LoomHealthQuestion question) : IHealthCheck
+internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request) : IHealthCheck
 {
     /// <summary>Entries that a replica may be behind and still be ready.</summary>
     public const long ReadyLag = 1000;
@@ -34,8 +34,8 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthQuestion quest
     )
     {
         LoomStatus? status = start.Status;
-        HealthCheckResult result = Check(status, question);
-        if (question != LoomHealthQuestion.Ready)
+        HealthCheckResult result = Check(status, request);
+        if (request != LoomHealthProbe.Ready)
         {
             return result;
         }
@@ -73,30 +73,30 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthQuestion quest
         }
     }
 
-    internal static HealthCheckResult Check(LoomStatus? status, LoomHealthQuestion question)
+    internal static HealthCheckResult Check(LoomStatus? status, LoomHealthProbe request)
     {
         if (status is null)
         {
-            return question == LoomHealthQuestion.Live
+            return request == LoomHealthProbe.Live
                 ? HealthCheckResult.Healthy("The store is being opened.")
                 : HealthCheckResult.Unhealthy("The store is not open yet.");
         }
 
-        string? fault = Fault(status, question);
+        string? error = Error(status, request);
         IReadOnlyDictionary<string, object> data = Data(status);
-        return fault is null
+        return error is null
             ? HealthCheckResult.Healthy(status.Placement, data)
-            : HealthCheckResult.Unhealthy(fault, null, data);
+            : HealthCheckResult.Unhealthy(error, null, data);
     }
 
-    private static string? Fault(LoomStatus status, LoomHealthQuestion question)
+    private static string? Error(LoomStatus status, LoomHealthProbe request)
     {
         if (status.Raft.Failure is { } failure)
         {
             return $"This member failed: {failure}";
         }
 
-        if (question == LoomHealthQuestion.Live)
+        if (request == LoomHealthProbe.Live)
         {
             return null;
         }
@@ -112,7 +112,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthQuestion quest
         }
 
         long lag = Lag(status);
-        return question == LoomHealthQuestion.Ready && lag > ReadyLag
+        return request == LoomHealthProbe.Ready && lag > ReadyLag
             ? string.Create(
                 CultureInfo.InvariantCulture,
                 $"This replica is {lag} entries behind what it knows to be committed."

@@ -8,10 +8,10 @@ internal sealed class LoomOptionsValidator : IValidateOptions<LoomOptions>
 {
     public ValidateOptionsResult Validate(string? name, LoomOptions options)
     {
-        List<string> faults = [.. options.Faults(), .. BackupSettings.Faults(options)];
+        List<string> errors = [.. options.Errors(), .. BackupSettings.Errors(options)];
         string whose = string.IsNullOrEmpty(name) ? "" : $"In the store '{name}': ";
-        return faults.Count == 0
+        return errors.Count == 0
             ? ValidateOptionsResult.Success
-            : ValidateOptionsResult.Fail(faults.Select(fault => whose + fault));
+            : ValidateOptionsResult.Fail(errors.Select(error => whose + error));
     }
 }

@@ -112,7 +112,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
                 Take(batch.Events);
             }
 
-            return Faults.Closed();
+            return NodeErrors.Closed();
         }
         catch (LoomException end)
         {
@@ -120,7 +120,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         }
         catch (ObjectDisposedException)
         {
-            return Faults.Closed();
+            return NodeErrors.Closed();
         }
     }
 
@@ -148,7 +148,7 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         }
         catch (ObjectDisposedException)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
     }
 
@@ -157,16 +157,16 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         RangeResult read = ReadRange(known);
         lock (gate)
         {
-            LoomException? fault = pairs.Replace(read.Pairs);
-            if (isLoad && fault is not null)
+            LoomException? error = pairs.Replace(read.Pairs);
+            if (isLoad && error is not null)
             {
-                throw fault;
+                throw error;
             }
 
             Data = pairs.ToData();
-            if (fault is not null)
+            if (error is not null)
             {
-                Tell(fault);
+                Tell(error);
             }
         }
 
@@ -184,9 +184,9 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         {
             foreach (WatchEvent change in events)
             {
-                if (pairs.Take(change) is { } fault)
+                if (pairs.Take(change) is { } error)
                 {
-                    Tell(fault);
+                    Tell(error);
                 }
             }
 
@@ -221,11 +221,11 @@ internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDispo
         }
     }
 
-    private void Tell(LoomException fault)
+    private void Tell(LoomException error)
     {
         try
         {
-            options.OnFault?.Invoke(fault);
+            options.OnError?.Invoke(error);
         }
 #pragma warning disable CA1031 // Said so on the option: following goes on.
         catch (Exception)

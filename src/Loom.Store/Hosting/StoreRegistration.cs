@@ -93,14 +93,14 @@ internal static class StoreRegistration
     {
         services
             .AddHealthChecks()
-            .Add(Check(LoomHealthQuestion.Live, "live"))
-            .Add(Check(LoomHealthQuestion.Ready, "ready"))
-            .Add(Check(LoomHealthQuestion.Quorum, "quorum"));
+            .Add(Check(LoomHealthProbe.Live, "live"))
+            .Add(Check(LoomHealthProbe.Ready, "ready"))
+            .Add(Check(LoomHealthProbe.Quorum, "quorum"));
 
-        HealthCheckRegistration Check(LoomHealthQuestion question, string tag) =>
+        HealthCheckRegistration Check(LoomHealthProbe request, string tag) =>
             new(
                 name is null ? $"loom-{tag}" : $"loom-{tag}-{name}",
-                provider => new LoomHealthCheck(StartOf(provider, name), question),
+                provider => new LoomHealthCheck(StartOf(provider, name), request),
                 HealthStatus.Unhealthy,
                 [tag]
             );

@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// Keeps how long the last flushes of one member's log took. The doctor judges these real flushes, so it never writes to
+/// Keeps how long the last flushes of one member's log took. The doctor checks these real flushes, so it never writes to
 /// a disk that may be in trouble.
 /// </summary>
 internal sealed class FlushTimes : IDisposable

@@ -9,22 +9,22 @@ internal sealed class LinkProbe(IRaftNode node)
 {
     /// <summary>The fastest one counts: the first also connects, and a busy machine delays some.</summary>
     private const int Probes = 5;
-    private const int AnswerBytes = 2 * sizeof(long);
+    private const int ResponseBytes = 2 * sizeof(long);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    public byte[] Answer()
+    public byte[] Respond()
     {
-        byte[] answer = new byte[AnswerBytes];
-        BinaryPrimitives.WriteInt64LittleEndian(answer, DateTime.UtcNow.Ticks);
-        BinaryPrimitives.WriteInt64LittleEndian(answer.AsSpan(sizeof(long)), node.Status.AppliedIndex);
-        return answer;
+        byte[] response = new byte[ResponseBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(response, DateTime.UtcNow.Ticks);
+        BinaryPrimitives.WriteInt64LittleEndian(response.AsSpan(sizeof(long)), node.Status.AppliedIndex);
+        return response;
     }
 
-    /// <summary>Probes for half of the asker's wait at most, and gives this member a third of it to catch up.</summary>
-    public async Task<LinkFacts> MeasureAsync(MemberId other, TimeSpan wait, CancellationToken cancellationToken)
+    /// <summary>Probes for half of the caller's wait at most, and gives this member a third of it to catch up.</summary>
+    public async Task<LinkReport> MeasureAsync(MemberId other, TimeSpan wait, CancellationToken cancellationToken)
     {
-        LinkFacts link = new() { To = other.ToString() };
+        LinkReport link = new() { To = other.ToString() };
         long applied = await ProbeAsync(other, link, wait / 2, cancellationToken).ConfigureAwait(false);
 
         // Under load two members never stand at the same entry. Only one that stays behind a fixed entry lags.
@@ -36,7 +36,7 @@ internal sealed class LinkProbe(IRaftNode node)
 
         RaftNodeStatus status = node.Status;
         link.EntriesBehind = Math.Max(0, applied - status.AppliedIndex);
-        link.IsConnected = DoctorQuestions.Hears(status, other);
+        link.IsConnected = DoctorRpc.Hears(status, other);
         if (status.Peers.FirstOrDefault(peer => peer.Id == other) is { } known)
         {
             link.Problem = known.Problem.Length > 0 ? known.Problem : null;
@@ -50,10 +50,10 @@ internal sealed class LinkProbe(IRaftNode node)
         return link;
     }
 
-    /// <summary>Returns what the other member had applied at its first answer; 0: it gave none.</summary>
+    /// <summary>Returns what the other member had applied at its first response; 0: it gave none.</summary>
     private async Task<long> ProbeAsync(
         MemberId other,
-        LinkFacts link,
+        LinkReport link,
         TimeSpan limit,
         CancellationToken cancellationToken
     )
@@ -63,28 +63,28 @@ internal sealed class LinkProbe(IRaftNode node)
         for (int i = 0; i < Probes && limit - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } left; i++)
         {
             long sent = DateTime.UtcNow.Ticks;
-            MemberAnswer answer = await node
-                .Questions.AskAsync(other, DoctorQuestions.Probe, default, left, cancellationToken)
+            MemberResponse response = await node
+                .Rpc.CallAsync(other, DoctorRpc.Probe, default, left, cancellationToken)
                 .ConfigureAwait(false);
-            if (answer.Problem is not null || answer.Bytes.Length < AnswerBytes)
+            if (response.Problem is not null || response.Bytes.Length < ResponseBytes)
             {
                 // Timers may fire a little early.
                 link.IsLate = !link.HasAnswered && Stopwatch.GetElapsedTime(began) > limit * 0.9;
                 break;
             }
 
-            Note(link, answer, sent, DateTime.UtcNow.Ticks);
-            applied ??= BinaryPrimitives.ReadInt64LittleEndian(answer.Bytes.Span[sizeof(long)..]);
+            Note(link, response, sent, DateTime.UtcNow.Ticks);
+            applied ??= BinaryPrimitives.ReadInt64LittleEndian(response.Bytes.Span[sizeof(long)..]);
         }
 
         return applied ?? 0;
     }
 
-    private static void Note(LinkFacts link, MemberAnswer answer, long sent, long received)
+    private static void Note(LinkReport link, MemberResponse response, long sent, long received)
     {
         // The other member read its clock between the two readings here. The middle is wrong by half of that at most.
         double error = Math.Abs(received - sent) / 2.0;
-        double offset = BinaryPrimitives.ReadInt64LittleEndian(answer.Bytes.Span) - sent - error;
+        double offset = BinaryPrimitives.ReadInt64LittleEndian(response.Bytes.Span) - sent - error;
         if (!link.HasAnswered || Milliseconds(error) < link.ClockErrorMilliseconds)
         {
             (link.ClockOffsetMilliseconds, link.ClockErrorMilliseconds) = (Milliseconds(offset), Milliseconds(error));
@@ -92,7 +92,7 @@ internal sealed class LinkProbe(IRaftNode node)
 
         link.RoundTripMilliseconds = Math.Min(
             link.RoundTripMilliseconds ?? double.MaxValue,
-            Milliseconds(answer.RoundTrip.Ticks)
+            Milliseconds(response.RoundTrip.Ticks)
         );
         link.HasAnswered = true;
     }

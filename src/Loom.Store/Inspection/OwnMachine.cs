@@ -8,12 +8,12 @@ internal sealed class OwnMachine(LoomOptions options)
 {
     private readonly string directory = Path.GetFullPath(options.DataDirectory);
     private readonly Lock gate = new();
-    private Task<(DiskFacts?, string?)>? reading;
+    private Task<(DiskReport?, string?)>? reading;
 
     /// <summary>The facts, or why there are none.</summary>
-    public async Task<(DiskFacts? Facts, string? Problem)> DiskAsync(TimeSpan limit, CancellationToken stop)
+    public async Task<(DiskReport? Facts, string? Problem)> DiskAsync(TimeSpan limit, CancellationToken stop)
     {
-        Task<(DiskFacts?, string?)> read;
+        Task<(DiskReport?, string?)> read;
         lock (gate)
         {
             // A file system that hangs keeps the thread. All examinations share that one.
@@ -30,7 +30,7 @@ internal sealed class OwnMachine(LoomOptions options)
         }
     }
 
-    public ProcessFacts Process() =>
+    public ProcessReport Process() =>
         new()
         {
             System = $"{RuntimeInformation.OSDescription}, {RuntimeInformation.RuntimeIdentifier}",
@@ -43,12 +43,12 @@ internal sealed class OwnMachine(LoomOptions options)
             FileLimit = FileDescriptors.Limit,
         };
 
-    private (DiskFacts?, string?) ReadDisk()
+    private (DiskReport?, string?) ReadDisk()
     {
         try
         {
             DriveInfo drive = new(directory);
-            DiskFacts facts = new()
+            DiskReport facts = new()
             {
                 Directory = directory,
                 FileSystem = drive.DriveFormat,
@@ -59,9 +59,9 @@ internal sealed class OwnMachine(LoomOptions options)
             };
             return (facts, null);
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return (null, $"the file system of {directory} cannot be examined: {fault.Message}");
+            return (null, $"the file system of {directory} cannot be examined: {exception.Message}");
         }
     }
 }

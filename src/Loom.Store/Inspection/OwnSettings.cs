@@ -25,7 +25,7 @@ internal static class OwnSettings
             [nameof(options.HeartbeatInterval)] = OptionText.Duration(options.HeartbeatInterval),
             [nameof(options.ElectionTimeout)] = OptionText.Duration(options.ElectionTimeout),
             [nameof(options.RequestTimeout)] = OptionText.Duration(options.RequestTimeout),
-            [nameof(options.AutopilotPatience)] = OptionText.Duration(options.AutopilotPatience),
+            [nameof(options.AutopilotFailoverDelay)] = OptionText.Duration(options.AutopilotFailoverDelay),
             [nameof(options.PreferredDatacenters)] = string.Join(',', options.PreferredDatacenters),
             [nameof(options.MaxRequestBytes)] = OptionText.Count(options.MaxRequestBytes),
             [nameof(options.MaxTransactionOperations)] = OptionText.Count(options.MaxTransactionOperations),

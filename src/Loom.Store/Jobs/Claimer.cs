@@ -36,13 +36,13 @@ internal sealed class Claimer(WorkerParts worker)
         {
             return await ClaimAsync(job, record, lease).ConfigureAwait(false);
         }
-        catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound)
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseNotFound)
         {
             await lease.LoseAsync("its lease has ended").ConfigureAwait(false);
             worker.View.Offer(job);
             return null;
         }
-        catch (LoomException fault) when (fault.Outcome == Raft.WriteOutcome.Unknown)
+        catch (LoomException exception) when (exception.Outcome == Raft.WriteOutcome.Unknown)
         {
             // J3: the claim may stand, and no handler would ever end it.
             await lease.LoseAsync("a claim got no answer").ConfigureAwait(false);
@@ -103,11 +103,11 @@ internal sealed class Claimer(WorkerParts worker)
                 await Persistence
                     .RunAsync(() => store.TransactAsync(read), lease, CancellationToken.None)
                     .ConfigureAwait(false)
-            ).Answer;
+            ).Respond;
         }
-        catch (Exception fault) when (fault is LoomException or ObjectDisposedException)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            throw Persistence.Unknown(fault);
+            throw Persistence.Unknown(exception);
         }
     }
 

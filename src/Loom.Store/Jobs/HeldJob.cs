@@ -139,7 +139,7 @@ internal sealed class HeldJob : IAsyncDisposable
             : await Persistence.RunAsync(() => TryFinishAsync(own, token), lease, token).ConfigureAwait(false);
         if (result is null)
         {
-            return inDoubt ? await FindOwnAsync(token).ConfigureAwait(false) : throw FenceFaults.FenceLost(fence.Token);
+            return inDoubt ? await FindOwnAsync(token).ConfigureAwait(false) : throw FenceErrors.FenceLost(fence.Token);
         }
 
         return result.Succeeded ? result with { Results = [.. result.Results.Take(own.Success.Count)] } : result;
@@ -164,9 +164,9 @@ internal sealed class HeldJob : IAsyncDisposable
                 : null;
             revision = ended?.ModRevision.Number ?? 0;
         }
-        catch (Exception fault) when (fault is LoomException or ObjectDisposedException)
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            throw Persistence.Unknown(fault);
+            throw Persistence.Unknown(exception);
         }
 
         // The record of this job may be gone, and its key used again.
@@ -178,7 +178,7 @@ internal sealed class HeldJob : IAsyncDisposable
                     Succeeded = true,
                     Deduplicated = true,
                 }
-            : throw FenceFaults.FenceLost(fence.Token);
+            : throw FenceErrors.FenceLost(fence.Token);
     }
 
     private async ValueTask<TransactionResult> LeaveAsync(Operation[] writes, CancellationToken token)
@@ -189,7 +189,7 @@ internal sealed class HeldJob : IAsyncDisposable
             .ConfigureAwait(false);
         return result.Succeeded ? result
             : inDoubt ? throw Persistence.Unknown(null)
-            : throw FenceFaults.FenceLost(fence.Token);
+            : throw FenceErrors.FenceLost(fence.Token);
     }
 
     private async ValueTask<bool> TryLeaveAsync(Operation[] writes)
@@ -203,7 +203,8 @@ internal sealed class HeldJob : IAsyncDisposable
         {
             return true;
         }
-        catch (Exception fault) when (fault is LoomException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception exception)
+            when (exception is LoomException or OperationCanceledException or ObjectDisposedException)
         {
             return false;
         }

@@ -80,7 +80,7 @@ public sealed class JobClaim : IAsyncDisposable
         CancellationToken cancellationToken = default
     ) => CommitStepAsync(progress, build, cancellationToken);
 
-    /// <summary>Completes the job. A try without an answer is repeated while the worker's lease lives.</summary>
+    /// <summary>Completes the job. A try without a response is repeated while the worker's lease lives.</summary>
     /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
     public async ValueTask CompleteAsync(CancellationToken cancellationToken = default) =>
         await Held.CompleteAsync(Nothing, cancellationToken).ConfigureAwait(false);

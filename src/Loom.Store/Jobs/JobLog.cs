@@ -5,10 +5,10 @@ namespace Loom.Store.Jobs;
 /// <summary>The log lines of workers.</summary>
 internal static class JobLog
 {
-    public static void AttemptFailed(this ILogger log, Exception? fault, int attempt, string job, string queue) =>
+    public static void AttemptFailed(this ILogger log, Exception? failure, int attempt, string job, string queue) =>
         log.LogWarning(
             JobEvents.JobFailed,
-            fault,
+            failure,
             "Attempt {Attempt} of the job {Job} in {Queue} failed.",
             attempt,
             job,
@@ -68,19 +68,19 @@ internal static class JobLog
             message
         );
 
-    public static void FailedAfterEnd(this ILogger log, Exception fault, string job, string queue) =>
+    public static void FailedAfterEnd(this ILogger log, Exception failure, string job, string queue) =>
         log.LogWarning(
             JobEvents.HandlerThrewLate,
-            fault,
+            failure,
             "The handler threw after it had ended the job {Job} in {Queue}. The job stays as it is.",
             job,
             queue
         );
 
-    public static void WorkerEnded(this ILogger log, Exception fault, string queue) =>
+    public static void WorkerEnded(this ILogger log, Exception failure, string queue) =>
         log.LogError(
             JobEvents.WorkerEnded,
-            fault,
+            failure,
             "The worker of {Queue} has ended, and starts again after a pause.",
             queue
         );

@@ -39,7 +39,7 @@ internal sealed record JobRecord
 
     public string? Error { get; init; }
 
-    /// <summary>The claim that completed the job. By it a worker that got no answer recognises its own write.</summary>
+    /// <summary>The claim that completed the job. By it a worker that got no response recognises its own write.</summary>
     public long Claim { get; init; }
 
     public bool HasAttemptsLeft => Attempts < MaxAttempts;

@@ -34,8 +34,8 @@ internal sealed class JobRunner(
     }
 
     /// <summary>A store that is full or damaged takes claims again when its operator has acted.</summary>
-    private static bool CanBeMended(LoomException fault) =>
-        fault.Code
+    private static bool CanBeMended(LoomException exception) =>
+        exception.Code
             is LoomErrorCode.NoSpace
                 or LoomErrorCode.CorruptAlarm
                 or LoomErrorCode.TooManyLeases
@@ -51,8 +51,8 @@ internal sealed class JobRunner(
                 try
                 {
                     ending.Token.ThrowIfCancellationRequested();
-                    Exception? fault = await HandleAsync(job, drained).ConfigureAwait(false);
-                    await SettleAsync(job, fault, ending.Token).ConfigureAwait(false);
+                    Exception? exception = await HandleAsync(job, drained).ConfigureAwait(false);
+                    await SettleAsync(job, exception, ending.Token).ConfigureAwait(false);
                 }
                 finally
                 {
@@ -77,7 +77,7 @@ internal sealed class JobRunner(
             {
                 return await worker.ClaimWithAsync(load, stop).ConfigureAwait(false);
             }
-            catch (LoomException fault) when (CanBeMended(fault) && !parts.View.HasFailed)
+            catch (LoomException exception) when (CanBeMended(exception) && !parts.View.HasFailed)
             {
                 long now = Environment.TickCount64;
                 long due = Volatile.Read(ref nextComplaint);
@@ -86,7 +86,7 @@ internal sealed class JobRunner(
                     && Interlocked.CompareExchange(ref nextComplaint, now + ComplaintMilliseconds, due) == due
                 )
                 {
-                    parts.Log.ClaimRefused(parts.Keys.Queue, fault.Message);
+                    parts.Log.ClaimRefused(parts.Keys.Queue, exception.Message);
                 }
 
                 await Task.Delay(AfterRefusal, stop).ConfigureAwait(false);
@@ -94,11 +94,11 @@ internal sealed class JobRunner(
         }
     }
 
-    private async Task SettleAsync(JobClaim job, Exception? fault, CancellationToken stop)
+    private async Task SettleAsync(JobClaim job, Exception? exception, CancellationToken stop)
     {
         try
         {
-            await EndAsync(job, fault, stop).ConfigureAwait(false);
+            await EndAsync(job, exception, stop).ConfigureAwait(false);
         }
         catch (FenceLostException)
         {
@@ -131,7 +131,7 @@ internal sealed class JobRunner(
             return null;
         }
 #pragma warning disable CA1031 // Whatever a handler throws fails its job, not the worker.
-        catch (Exception fault)
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
             // An abandoned handler must get its cancellation before the source is disposed of.
@@ -140,36 +140,36 @@ internal sealed class JobRunner(
                 await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            return fault;
+            return exception;
         }
     }
 
-    private async Task EndAsync(JobClaim job, Exception? fault, CancellationToken stop)
+    private async Task EndAsync(JobClaim job, Exception? exception, CancellationToken stop)
     {
         if (job.Held.HasEnded)
         {
-            if (fault is not (null or OperationCanceledException))
+            if (exception is not (null or OperationCanceledException))
             {
-                parts.Log.FailedAfterEnd(fault, job.Id, parts.Keys.Queue);
+                parts.Log.FailedAfterEnd(exception, job.Id, parts.Keys.Queue);
             }
         }
-        else if (fault is null && !job.Held.TriedToEnd)
+        else if (exception is null && !job.Held.TriedToEnd)
         {
             await job.CompleteAsync(CancellationToken.None).ConfigureAwait(false);
         }
-        else if (job.Lost.IsCancellationRequested && fault is OperationCanceledException or FenceLostException)
+        else if (job.Lost.IsCancellationRequested && exception is OperationCanceledException or FenceLostException)
         {
             parts.Log.ClaimLost(job.Id, parts.Keys.Queue);
         }
         else if (stop.IsCancellationRequested)
         {
             // Client libraries wrap a cancellation, and the services of a handler may have stopped first.
-            parts.Log.GivenBack(fault is OperationCanceledException ? null : fault, job.Id, parts.Keys.Queue);
+            parts.Log.GivenBack(exception is OperationCanceledException ? null : exception, job.Id, parts.Keys.Queue);
         }
         else
         {
-            parts.Log.AttemptFailed(fault, job.Held.Record.Attempts, job.Id, parts.Keys.Queue);
-            string error = fault?.ToString()
+            parts.Log.AttemptFailed(exception, job.Held.Record.Attempts, job.Id, parts.Keys.Queue);
+            string error = exception?.ToString()
                 ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";
             await job.FailAsync(error, retry: true, CancellationToken.None).ConfigureAwait(false);
         }

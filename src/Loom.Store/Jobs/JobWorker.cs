@@ -111,7 +111,7 @@ public sealed class JobWorker : IAsyncDisposable
                 }
 
                 choice = 1;
-                await Change.WaitAsync(change, due, time, token).ConfigureAwait(false);
+                await AsyncSignal.WaitAsync(change, due, time, token).ConfigureAwait(false);
             }
         }
         finally
@@ -128,7 +128,7 @@ public sealed class JobWorker : IAsyncDisposable
             choice = claim is null ? Math.Min(WidestChoice, choice * 2) : Math.Max(1, choice - 1);
             return claim;
         }
-        catch (LoomException fault) when (fault.IsTransient)
+        catch (LoomException exception) when (exception.IsTransient)
         {
             Parts.View.Offer(job);
             await Task.Delay(Persistence.Pause, token).ConfigureAwait(false);

@@ -4,7 +4,7 @@ using Loom.Store.Locks;
 namespace Loom.Store.Jobs;
 
 /// <summary>
-/// Repeats a write that is safe to repeat until it has an answer. The worker's lease bounds that: without a quorum it
+/// Repeats a write that is safe to repeat until it has a response. The worker's lease bounds that: without a quorum it
 /// is lost within its time to live, and its claims end with it.
 /// </summary>
 internal static class Persistence
@@ -12,9 +12,9 @@ internal static class Persistence
     /// <summary>By the system's clock: a test's clock must not have to move for a retry.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The answer, and whether an earlier try may have been applied too.</summary>
+    /// <summary>The response, and whether an earlier try may have been applied too.</summary>
     /// <exception cref="LoomException">A lasting fault, or the last one. Its outcome is that of all tries.</exception>
-    public static async ValueTask<(T Answer, bool InDoubt)> RunAsync<T>(
+    public static async ValueTask<(T Respond, bool InDoubt)> RunAsync<T>(
         Func<ValueTask<T>> write,
         RenewedLease lease,
         CancellationToken token
@@ -27,15 +27,17 @@ internal static class Persistence
             {
                 return (await write().ConfigureAwait(false), inDoubt);
             }
-            catch (LoomException fault) when (fault.IsTransient && lease.Lives)
+            catch (LoomException exception) when (exception.IsTransient && lease.Lives)
             {
-                inDoubt |= fault.Outcome == WriteOutcome.Unknown;
+                inDoubt |= exception.Outcome == WriteOutcome.Unknown;
                 await Task.Delay(Pause, token).ConfigureAwait(false);
             }
-            catch (Exception fault)
-                when (inDoubt && fault is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied })
+            catch (Exception exception)
+                when (inDoubt
+                    && exception is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied }
+                )
             {
-                throw Unknown(fault);
+                throw Unknown(exception);
             }
         }
     }

@@ -14,9 +14,9 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
     private Mirror mirror = new();
     private ExceptionDispatchInfo? failure;
 
-    public Change JobsChanged { get; } = new();
+    public AsyncSignal JobsChanged { get; } = new();
 
-    public Change SchedulesChanged { get; } = new();
+    public AsyncSignal SchedulesChanged { get; } = new();
 
     /// <summary>The view follows its queue no more, and never will again.</summary>
     public bool HasFailed => Volatile.Read(ref failure) is not null;
@@ -33,10 +33,10 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             }
         }
 #pragma warning disable CA1031 // The callers that wait for a job get it.
-        catch (Exception fault)
+        catch (Exception exception)
 #pragma warning restore CA1031
         {
-            Volatile.Write(ref failure, ExceptionDispatchInfo.Capture(fault));
+            Volatile.Write(ref failure, ExceptionDispatchInfo.Capture(exception));
             JobsChanged.Tell();
             SchedulesChanged.Tell();
         }
@@ -108,9 +108,9 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
                 Apply(batch);
             }
         }
-        catch (LoomException fault)
-            when (fault.IsTransient
-                || fault.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost
+        catch (LoomException exception)
+            when (exception.IsTransient
+                || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost
             )
         {
             // The queue is read again.

@@ -18,10 +18,11 @@ internal sealed class Scheduler(WorkerParts worker)
             {
                 Task change = worker.View.SchedulesChanged.Next;
                 DateTimeOffset? next = await FireDueAsync(stop).ConfigureAwait(false);
-                await Change.WaitAsync(change, next, time, stop).ConfigureAwait(false);
+                await AsyncSignal.WaitAsync(change, next, time, stop).ConfigureAwait(false);
             }
         }
-        catch (Exception fault) when (fault is OperationCanceledException or LoomException or ObjectDisposedException)
+        catch (Exception exception)
+            when (exception is OperationCanceledException or LoomException or ObjectDisposedException)
         {
             // The callers of ClaimAsync learn why.
         }
@@ -65,14 +66,14 @@ internal sealed class Scheduler(WorkerParts worker)
             await worker.Store.TransactAsync(fire, null, stop).ConfigureAwait(false);
             return null;
         }
-        catch (LoomException fault) when (fault.IsTransient)
+        catch (LoomException exception) when (exception.IsTransient)
         {
             await Task.Delay(Persistence.Pause, stop).ConfigureAwait(false);
             return now;
         }
-        catch (Exception fault) when (fault is LoomException or ArgumentException)
+        catch (Exception exception) when (exception is LoomException or ArgumentException)
         {
-            worker.Log.ScheduleRefused(schedule.Name, worker.Keys.Queue, fault.Message);
+            worker.Log.ScheduleRefused(schedule.Name, worker.Keys.Queue, exception.Message);
             return notBefore[(schedule.Name, revision)] = now + AfterRefusal;
         }
     }

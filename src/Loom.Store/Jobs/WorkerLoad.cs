@@ -2,7 +2,7 @@ namespace Loom.Store.Jobs;
 
 /// <summary>The jobs that one runner is claiming or running. A job that must run alone gets no other beside it (J4).</summary>
 /// <param name="changed">Told when the last job has left.</param>
-internal sealed class WorkerLoad(Change changed)
+internal sealed class WorkerLoad(AsyncSignal changed)
 {
     private const int Alone = -1;
 

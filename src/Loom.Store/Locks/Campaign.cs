@@ -36,10 +36,10 @@ internal sealed class Campaign
 
     public LockQueue Line { get; }
 
-    /// <summary>Waits for the hold. Null: patience has ended first.</summary>
+    /// <summary>Waits for the hold. Null: timeout has ended first.</summary>
     public async ValueTask<LockHandle?> RunAsync(
         ReadOnlyMemory<byte> value,
-        CancellationToken patience,
+        CancellationToken timeout,
         CancellationToken cancellationToken
     )
     {
@@ -51,7 +51,7 @@ internal sealed class Campaign
             LockHandle? hold = null;
             try
             {
-                hold = await WaitAsync(lease, value, patience, cancellationToken).ConfigureAwait(false);
+                hold = await WaitAsync(lease, value, timeout, cancellationToken).ConfigureAwait(false);
                 return hold;
             }
             catch (LoomException exception)
@@ -65,7 +65,7 @@ internal sealed class Campaign
                 );
             }
             catch (OperationCanceledException)
-                when (patience.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+                when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {
                 return null;
             }
@@ -82,7 +82,7 @@ internal sealed class Campaign
     private async ValueTask<LockHandle> WaitAsync(
         RenewedLease lease,
         ReadOnlyMemory<byte> value,
-        CancellationToken patience,
+        CancellationToken timeout,
         CancellationToken cancellationToken
     )
     {
@@ -90,7 +90,7 @@ internal sealed class Campaign
             cancellationToken,
             lease.Lost
         );
-        using CancellationTokenSource waits = CancellationTokenSource.CreateLinkedTokenSource(lives.Token, patience);
+        using CancellationTokenSource waits = CancellationTokenSource.CreateLinkedTokenSource(lives.Token, timeout);
         try
         {
             LockEntry claim = await Retries
@@ -100,14 +100,14 @@ internal sealed class Campaign
             LoomStatus status = await store.Maintenance.StatusAsync(lives.Token).ConfigureAwait(false);
             return lease.Lives
                 ? new LockHandle(store, Name, lease, claim, status.Epoch, at, log)
-                : throw FenceFaults.ClaimLost(claim.Key);
+                : throw FenceErrors.ClaimLost(claim.Key);
         }
         catch (OperationCanceledException exception)
         {
             cancellationToken.ThrowIfCancellationRequested();
             throw lease.Lost.IsCancellationRequested
-                ? FenceFaults.ClaimLost(Line.KeyOf(lease.Id))
-                : new OperationCanceledException("Patience has ended.", exception, patience);
+                ? FenceErrors.ClaimLost(Line.KeyOf(lease.Id))
+                : new OperationCanceledException("The wait has timed out.", exception, timeout);
         }
     }
 }

@@ -3,7 +3,7 @@ using static Loom.Store.Conditions;
 namespace Loom.Store.Locks;
 
 /// <summary>
-/// A transaction under the condition that a claim stands (F1), and its answer without it. The condition is one more of
+/// A transaction under the condition that a claim stands (F1), and its response without it. The condition is one more of
 /// the transaction's own, so that the outcome alone, which survives a retry (P1), says that both held.
 /// When they did not, the failure branch tells which: it reads the claim first if it writes nothing (a read does no
 /// harm where the fence has fallen), and is nested under the fence once more if it writes.
@@ -38,8 +38,8 @@ internal sealed class Fence(FencingToken token)
                 ]
         );
 
-    /// <summary>The answer without the fence; null: it has fallen. Not for an answer that lost its results.</summary>
-    public TransactionResult? Judge(Transaction transaction, TransactionResult result)
+    /// <summary>The response without the fence; null: it has fallen. Not for a response that lost its results.</summary>
+    public TransactionResult? Validate(Transaction transaction, TransactionResult result)
     {
         if (result.Succeeded)
         {

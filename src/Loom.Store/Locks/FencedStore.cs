@@ -12,7 +12,7 @@ namespace Loom.Store;
 /// </summary>
 /// <remarks>
 /// A refused write throws <see cref="FenceLostException"/> (not applied). A transaction whose own conditions do not
-/// hold is an answer, as always: <see cref="TransactionResult.Succeeded"/> is false then.
+/// hold is a response, as always: <see cref="TransactionResult.Succeeded"/> is false then.
 /// The fence takes one of a transaction's 128 conditions, and one of the 128 operations of its failure branch; a
 /// failure branch that writes counts with the longest of the other lists, as a nested transaction does.
 /// Nested transactions stand under the fence of the whole.
@@ -64,8 +64,8 @@ public sealed class FencedStore
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionResult result = await WriteAsync(put, cancellationToken).ConfigureAwait(false);
-        return result.Results is [PutResult answer]
-            ? answer
+        return result.Results is [PutResult response]
+            ? response
             : new PutResult { Revision = result.Revision, Deduplicated = true };
     }
 
@@ -81,8 +81,8 @@ public sealed class FencedStore
     {
         ArgumentNullException.ThrowIfNull(delete);
         TransactionResult result = await WriteAsync(delete, cancellationToken).ConfigureAwait(false);
-        return result.Results is [DeleteResult answer]
-            ? answer
+        return result.Results is [DeleteResult response]
+            ? response
             : new DeleteResult
             {
                 Revision = result.Revision,
@@ -116,7 +116,7 @@ public sealed class FencedStore
             return await SettleAsync(transaction, result, cancellationToken).ConfigureAwait(false);
         }
 
-        return fence.Judge(transaction, result) ?? throw Lost();
+        return fence.Validate(transaction, result) ?? throw Lost();
     }
 
     /// <summary>Builds and runs a transaction under the fence.</summary>
@@ -150,7 +150,7 @@ public sealed class FencedStore
     }
 
     /// <summary>
-    /// The answer of a transaction that took its other branch is lost (P2): was it the fence, or a condition of its
+    /// The response of a transaction that took its other branch is lost (P2): was it the fence, or a condition of its
     /// own? A claim that stands now stood then, because a create revision never comes back.
     /// </summary>
     private async ValueTask<TransactionResult> SettleAsync(
@@ -166,11 +166,11 @@ public sealed class FencedStore
                 .GetAsync(fence.Token.Key, ReadConsistency.Linearizable, cancellationToken)
                 .ConfigureAwait(false);
         }
-        catch (Exception fault)
-            when (fault is LoomException or ObjectDisposedException && Fence.Writes(transaction.Failure))
+        catch (Exception exception)
+            when (exception is LoomException or ObjectDisposedException && Fence.Writes(transaction.Failure))
         {
             // The fault of a read says "not applied", and the failure branch may have written.
-            throw FenceFaults.BranchUnread(fence.Token, fault);
+            throw FenceErrors.BranchUnread(fence.Token, exception);
         }
 
         if (claim?.CreateRevision == fence.Token.Revision)
@@ -178,7 +178,7 @@ public sealed class FencedStore
             return result;
         }
 
-        throw Fence.Writes(transaction.Failure) ? FenceFaults.BranchUnknown(fence.Token) : Lost();
+        throw Fence.Writes(transaction.Failure) ? FenceErrors.BranchUnknown(fence.Token) : Lost();
     }
 
     /// <summary>
@@ -196,7 +196,7 @@ public sealed class FencedStore
         long epoch = (await store.Maintenance.StatusAsync(cancellationToken).ConfigureAwait(false)).Epoch;
         if (epoch != fence.Token.Epoch)
         {
-            throw FenceFaults.OtherEpoch(fence.Token, epoch);
+            throw FenceErrors.OtherEpoch(fence.Token, epoch);
         }
 
         Volatile.Write(ref knowsEpoch, true);
@@ -205,6 +205,6 @@ public sealed class FencedStore
     private FenceLostException Lost()
     {
         lost?.Invoke();
-        return FenceFaults.FenceLost(fence.Token);
+        return FenceErrors.FenceLost(fence.Token);
     }
 }

@@ -24,7 +24,7 @@ namespace Loom.Store;
 internal sealed class LockQueue
 {
     private const int MaxBrokenWatches = 5;
-    private const int MaxLostAnswers = 3;
+    private const int MaxLostResponses = 3;
 
     private readonly ILoomStore store;
     private readonly byte[] prefix;
@@ -79,7 +79,7 @@ internal sealed class LockQueue
             }
 
             // A retry of the node's met its first application, and what that read is gone (P2): it is asked once more.
-            if (lost == MaxLostAnswers)
+            if (lost == MaxLostResponses)
             {
                 throw new OutcomeUnknownException(
                     LoomErrorCode.DeadlineExceeded,
@@ -183,12 +183,12 @@ internal sealed class LockQueue
     }
 
     /// <summary>
-    /// As <see cref="WaitAsync"/>; <paramref name="patience"/> ends only the waiting: a claim that comes first already
+    /// As <see cref="WaitAsync"/>; <paramref name="timeout"/> ends only the waiting: a claim that comes first already
     /// is found whatever it says.
     /// </summary>
     internal async ValueTask<Revision> TryWaitAsync(
         LockEntry claim,
-        CancellationToken patience,
+        CancellationToken timeout,
         CancellationToken cancellationToken
     )
     {
@@ -202,7 +202,7 @@ internal sealed class LockQueue
                 return at;
             }
 
-            LoomException? end = await ChangeAsync(claim.Key, before, at, patience).ConfigureAwait(false);
+            LoomException? end = await ChangeAsync(claim.Key, before, at, timeout).ConfigureAwait(false);
             if (end is null)
             {
                 broken = -1;
@@ -252,7 +252,7 @@ internal sealed class LockQueue
             || own.CreateRevision != claim.CreateRevision
         )
         {
-            throw FenceFaults.ClaimLost(claim.Key);
+            throw FenceErrors.ClaimLost(claim.Key);
         }
 
         return (others is [KeyValue other] ? other.Key : default, result.Revision);
@@ -327,7 +327,7 @@ internal sealed class LockQueue
     {
         try
         {
-            return await watch.MoveNextAsync().ConfigureAwait(false) ? null : throw Faults.Closed();
+            return await watch.MoveNextAsync().ConfigureAwait(false) ? null : throw NodeErrors.Closed();
         }
         catch (LoomException end)
             when (end.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost)

@@ -40,16 +40,13 @@ public sealed class LoomLock
         (await candidacy.RunAsync(default, CancellationToken.None, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>
-    /// As <see cref="AcquireAsync"/>, but waits for others no longer than <paramref name="patience"/> (zero: not at
+    /// As <see cref="AcquireAsync"/>, but waits for others no longer than <paramref name="timeout"/> (zero: not at
     /// all); null: another process held the lock all that time.
     /// </summary>
-    public async ValueTask<LockHandle?> TryAcquireAsync(
-        TimeSpan patience,
-        CancellationToken cancellationToken = default
-    )
+    public async ValueTask<LockHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(patience, TimeSpan.Zero);
-        using CancellationTokenSource ends = new(patience);
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
+        using CancellationTokenSource ends = new(timeout);
         return await candidacy.RunAsync(default, ends.Token, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -34,7 +34,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private long trustedFrom;
     private TimeSpan trustedFor;
     private string? reason;
-    private LoomException? lastFault;
+    private LoomException? lastError;
 
     private RenewedLease(ILoomStore store, long id, TimeSpan timeToLive, TimeProvider time)
     {
@@ -98,7 +98,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        // The id is chosen here, so that a grant whose answer was lost can be taken back; and one that is taken is that
+        // The id is chosen here, so that a grant whose response was lost can be taken back; and one that is taken is that
         // one.
         long id = LoomLeases.DrawId();
         RenewedLease lease = new(store, id, timeToLive, time);
@@ -244,7 +244,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             lock (gate)
             {
-                lastFault = exception;
+                lastError = exception;
             }
 
             return false;
@@ -278,7 +278,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
             trustedFrom = sent;
             trustedFor = Shorter(timeToLive * Trusted, LongestTrust);
-            lastFault = null;
+            lastError = null;
             TimeSpan left = trustedFor - time.GetElapsedTime(sent);
 
             // The confirmation of a renewal that was under way for too long comes too late.
@@ -291,5 +291,5 @@ internal sealed class RenewedLease : IAsyncDisposable
     private string? Silence() =>
         stop.IsCancellationRequested
             ? null
-            : "no renewal of its lease was confirmed in time" + (lastFault is { } fault ? ": " + fault.Message : "");
+            : "no renewal of its lease was confirmed in time" + (lastError is { } error ? ": " + error.Message : "");
 }

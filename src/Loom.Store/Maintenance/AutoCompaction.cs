@@ -39,7 +39,7 @@ internal sealed class AutoCompaction(TimeSpan period, long revisions)
     /// The revision to compact at now, or 0. Say <see cref="Done"/> when it is; otherwise it is asked for again a tenth
     /// of the interval later.
     /// </summary>
-    public long Look(long now, bool leads, long revision, long compacted)
+    public long Tick(long now, bool leads, long revision, long compacted)
     {
         if (!IsOn)
         {

@@ -3,7 +3,7 @@ using Loom.Raft;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Cluster time as well as this member can tell it, for answers only: nothing ends by it. The leader knows it (T5).
+/// Cluster time as well as this member can tell it, for responses only: nothing ends by it. The leader knows it (T5).
 /// Another member knows the last stamp in its log, and adds the time since it first saw it, while it hears a leader; so
 /// it may be ahead by what the leader did not count, and behind by a quarter of a second.
 /// </summary>

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Maintenance;
 
 /// <summary>
-/// Carries out what <see cref="LeaseDuty"/> says, one proposal at a time, so that a cluster without a quorum is not
-/// flooded; and tells the time for answers.
+/// Carries out what <see cref="LeaseTask"/> says, one proposal at a time, so that a cluster without a quorum is not
+/// flooded; and tells the time for responses.
 /// </summary>
 internal sealed class LeaseExpiry(
     LoomStateMachine machine,
@@ -23,7 +23,7 @@ internal sealed class LeaseExpiry(
     private const int LeasesPerEntry = CommandLimits.MaxLeases;
     private const int KeysPerEntry = 10_000;
 
-    private readonly LeaseDuty duty = new(heartbeat);
+    private readonly LeaseTask task = new(heartbeat);
     private readonly LeaseClock clock = new();
     private Task underWay = Task.CompletedTask;
     private long retryAt;
@@ -34,13 +34,13 @@ internal sealed class LeaseExpiry(
     /// <summary>Cluster time as well as this member can tell it, ns. Any thread.</summary>
     public long ClusterTime(long now, RaftNodeStatus raft) => clock.Read(now, raft);
 
-    public void Look(long now, RaftNodeStatus raft, bool leads, CancellationToken stop)
+    public void Tick(long now, RaftNodeStatus raft, bool leads, CancellationToken stop)
     {
         // Those who do not lead keep their clock by it.
         _ = clock.Read(now, raft);
-        LeaseOrder order = duty.Look(
+        LeaseOrder order = task.Tick(
             now,
-            new LeasePicture
+            new LeaseView
             {
                 Leads = leads,
                 Term = raft.Term,

@@ -31,7 +31,7 @@ internal sealed class QuotaHistory(
     public const long KeptMilliseconds = 3 * 60_000;
 
     private const long PauseMilliseconds = 10_000;
-    private const long SayAgainMilliseconds = 60 * 60_000;
+    private const long LogAgainMilliseconds = 60 * 60_000;
 
     // Trimming takes milliseconds, unless a backup or a snapshot that is being read holds it up: then the put is
     // refused.
@@ -43,7 +43,7 @@ internal sealed class QuotaHistory(
     private Task dropping = Task.CompletedTask;
     private long old;
     private long againAt = long.MinValue;
-    private long sayAt = long.MinValue;
+    private long logAt = long.MinValue;
     private long heldUp = -1;
 
     /// <summary>Ends with what is under way.</summary>
@@ -59,7 +59,7 @@ internal sealed class QuotaHistory(
     }
 
     /// <summary>Samples ages, and drops what is old where the state is near its quota. One thread.</summary>
-    public void Look(long now, bool leads, CancellationToken stop)
+    public void Tick(long now, bool leads, CancellationToken stop)
     {
         StateGeneration state = machine.Current;
         ages.Sample(now, state.Revision);
@@ -82,9 +82,9 @@ internal sealed class QuotaHistory(
         }
 
         againAt = now + PauseMilliseconds;
-        if (now >= sayAt)
+        if (now >= logAt)
         {
-            sayAt = now + SayAgainMilliseconds;
+            logAt = now + LogAgainMilliseconds;
             log.LogWarning(
                 StoreEvents.HistoryDroppedForQuota,
                 "The state has {InUse} of the {Quota} bytes of its quota. History older than {Minutes} minutes is dropped now, and each time this happens. To avoid it, compact regularly (--auto-compaction-retention, LoomOptions.AutoCompactionPeriod) or raise --quota-backend-bytes (LoomOptions.QuotaBytes)",

@@ -16,7 +16,7 @@ public enum AuditActor : byte
     Anonymous = 2,
 
     /// <summary>
-    /// The process of a member: the application that embeds the store, or a duty such as automatic compaction.
+    /// The process of a member: the application that embeds the store, or a task such as automatic compaction.
     /// </summary>
     Host = 3,
 

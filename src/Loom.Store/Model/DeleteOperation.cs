@@ -5,7 +5,7 @@ namespace Loom.Store;
 public sealed record DeleteOperation(KeyRange Range) : Operation
 {
     /// <summary>Answer with the previous pairs.</summary>
-    public bool PreviousPairs { get; init; }
+    public bool PreviousValues { get; init; }
 
     /// <summary>
     /// As <see cref="Transaction.MaxBytes"/>, for the previous pairs. Only for a delete of its own: in a transaction

@@ -13,7 +13,7 @@ public sealed record DeleteResult : OperationResult
     public IReadOnlyList<KeyValue> Previous { get; init; } = [];
 
     /// <summary>
-    /// This answer settles a retry: revision and count are those of the first application, the
+    /// This response settles a retry: revision and count are those of the first application, the
     /// previous pairs are not known any more.
     /// </summary>
     public bool Deduplicated { get; init; }

@@ -4,6 +4,6 @@ namespace Loom.Store.Model;
 internal static class DiskFailure
 {
     // A file that would grow beyond the limit of the process (EFBIG) is reported as an argument out of range.
-    public static bool Is(Exception fault) =>
-        fault is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or NotSupportedException;
+    public static bool Is(Exception exception) =>
+        exception is IOException or UnauthorizedAccessException or ArgumentOutOfRangeException or NotSupportedException;
 }

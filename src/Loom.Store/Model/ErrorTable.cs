@@ -171,7 +171,7 @@ internal static class ErrorTable
             "Use smaller ranges, or read first and compare revisions in the transaction."
         ),
         new(
-            LoomErrorCode.AnswerTooLarge,
+            LoomErrorCode.ResponseTooLarge,
             "answer too large",
             "An answer takes more memory than the caller allows (RangeQuery.MaxBytes, Transaction.MaxBytes). Nothing was read.",
             "Read in pages, with a limit, or allow more."

@@ -99,8 +99,8 @@ public enum LoomErrorCode
     /// <summary>Applying the request would hold all writes up for too long. Nothing was applied.</summary>
     TooMuchWork = 1027,
 
-    /// <summary>An answer takes more memory than its caller allows.</summary>
-    AnswerTooLarge = 1028,
+    /// <summary>A response takes more memory than its caller allows.</summary>
+    ResponseTooLarge = 1028,
 
     /// <summary>The cluster refuses a change of its members. Nothing was changed.</summary>
     MembershipRefused = 1029,

@@ -85,7 +85,7 @@ public sealed class LoomOptions
     /// vote again once it has been back for ten times as long. 0: votes never move by themselves. Default 30 s; 0, or at
     /// least 1 s.
     /// </summary>
-    public TimeSpan AutopilotPatience { get; set; } = RaftOptionTable.AutopilotPatience.Default;
+    public TimeSpan AutopilotFailoverDelay { get; set; } = RaftOptionTable.AutopilotFailoverDelay.Default;
 
     /// <summary>
     /// Datacenters in which the leader should stand, the best first; the same on every member. The leader hands over
@@ -293,33 +293,33 @@ public sealed class LoomOptions
             SnapshotCatchUpEntries = SnapshotCatchUpEntries,
             SnapshotBytesPerSecond = SnapshotBytesPerSecond,
             RequestTimeout = RequestTimeout,
-            AutopilotPatience = AutopilotPatience,
+            AutopilotFailoverDelay = AutopilotFailoverDelay,
             PreferredDatacenters = PreferredDatacenters,
             TestPeerDelays = TestPeerDelays,
             LoggerFactory = LoggerFactory,
         };
 
     /// <summary>Every fault, as sentences that name the property and the fix; empty when all is well.</summary>
-    internal List<string> Faults() =>
+    internal List<string> Errors() =>
         [
-            .. ToRaft().Faults(),
-            .. StoreOptionTable.MaxRequestBytes.Faults(MaxRequestBytes),
-            .. StoreOptionTable.MaxTransactionOperations.Faults(MaxTransactionOperations),
-            .. StoreOptionTable.RecordMemoryBytes.Faults(RecordMemoryBytes),
-            .. StoreOptionTable.RecordIndexBytes.Faults(RecordIndexBytes),
-            .. StoreOptionTable.QuotaBytes.Faults(QuotaBytes),
-            .. StoreOptionTable.MinFreeDiskBytes.Faults(MinFreeDiskBytes),
-            .. StoreOptionTable.AuditRetentionBytes.Faults(AuditRetentionBytes),
-            .. StoreOptionTable.AutoCompactionPeriod.Faults(AutoCompactionPeriod),
-            .. StoreOptionTable.AutoCompactionRevisions.Faults(AutoCompactionRevisions),
+            .. ToRaft().Errors(),
+            .. StoreOptionTable.MaxRequestBytes.Errors(MaxRequestBytes),
+            .. StoreOptionTable.MaxTransactionOperations.Errors(MaxTransactionOperations),
+            .. StoreOptionTable.RecordMemoryBytes.Errors(RecordMemoryBytes),
+            .. StoreOptionTable.RecordIndexBytes.Errors(RecordIndexBytes),
+            .. StoreOptionTable.QuotaBytes.Errors(QuotaBytes),
+            .. StoreOptionTable.MinFreeDiskBytes.Errors(MinFreeDiskBytes),
+            .. StoreOptionTable.AuditRetentionBytes.Errors(AuditRetentionBytes),
+            .. StoreOptionTable.AutoCompactionPeriod.Errors(AutoCompactionPeriod),
+            .. StoreOptionTable.AutoCompactionRevisions.Errors(AutoCompactionRevisions),
             .. AutoCompactionPeriod != TimeSpan.Zero && AutoCompactionRevisions > 0
                 ? ["AutoCompactionPeriod and AutoCompactionRevisions are both set: set one of them to 0."]
                 : (string[])[],
-            .. StoreOptionTable.BackupKeep.Faults(BackupKeep),
-            .. StoreOptionTable.BackupKeepDays.Faults(BackupKeepDays),
-            .. StoreOptionTable.DirectoryLockTimeout.Faults(DirectoryLockTimeout),
-            .. StoreOptionTable.WatchProgressInterval.Faults(WatchProgressInterval),
-            .. StoreOptionTable.AuthTokenTimeToLive.Faults(AuthTokenTimeToLive),
-            .. StoreOptionTable.PasswordCost.Faults(PasswordCost),
+            .. StoreOptionTable.BackupKeep.Errors(BackupKeep),
+            .. StoreOptionTable.BackupKeepDays.Errors(BackupKeepDays),
+            .. StoreOptionTable.DirectoryLockTimeout.Errors(DirectoryLockTimeout),
+            .. StoreOptionTable.WatchProgressInterval.Errors(WatchProgressInterval),
+            .. StoreOptionTable.AuthTokenTimeToLive.Errors(AuthTokenTimeToLive),
+            .. StoreOptionTable.PasswordCost.Errors(PasswordCost),
         ];
 }

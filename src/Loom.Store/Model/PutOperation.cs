@@ -11,7 +11,7 @@ public sealed record PutOperation(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     public long Lease { get; init; }
 
     /// <summary>Answer with the previous pair.</summary>
-    public bool PreviousPair { get; init; }
+    public bool PreviousValue { get; init; }
 
     /// <summary>Keep the current value; the key must exist.</summary>
     public bool IgnoreValue { get; init; }
@@ -24,8 +24,8 @@ public sealed record PutOperation(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
         other is not null
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span)
-        && (Lease, PreviousPair, IgnoreValue, IgnoreLease)
-            == (other.Lease, other.PreviousPair, other.IgnoreValue, other.IgnoreLease);
+        && (Lease, PreviousValue, IgnoreValue, IgnoreLease)
+            == (other.Lease, other.PreviousValue, other.IgnoreValue, other.IgnoreLease);
 
     /// <inheritdoc/>
     public override int GetHashCode() => Bytes.Hash(Key, Bytes.Hash(Value, Lease));

@@ -10,7 +10,7 @@ public sealed record PutResult : OperationResult
     public KeyValue? Previous { get; init; }
 
     /// <summary>
-    /// This answer settles a retry: the revision is that of the first application, the previous
+    /// This response settles a retry: the revision is that of the first application, the previous
     /// pair is not known any more.
     /// </summary>
     public bool Deduplicated { get; init; }

@@ -35,7 +35,7 @@ public sealed record RangeQuery(KeyRange Range)
     public Revision MaxCreateRevision { get; init; }
 
     /// <summary>
-    /// Refuse, with <see cref="LoomErrorCode.AnswerTooLarge"/>, an answer that takes more memory than so many bytes; 0: read
+    /// Refuse, with <see cref="LoomErrorCode.ResponseTooLarge"/>, a response that takes more memory than so many bytes; 0: read
     /// whatever it is. Most of it is not read then. Only for a query of its own:
     /// in a transaction <see cref="Transaction.MaxBytes"/> counts.
     /// </summary>

@@ -5,8 +5,10 @@ internal static class Refusals
 {
     public static LoomException ToException(LoomErrorCode code) => new(code, Message(code));
 
-    public static LoomException ToException(Fault fault) =>
-        fault.Message is null ? ToException(fault.Code) : new(fault.Code, $"{fault.Message}. Nothing was applied.");
+    public static LoomException ToException(RequestError problem) =>
+        problem.Message is null
+            ? ToException(problem.Code)
+            : new(problem.Code, $"{problem.Message}. Nothing was applied.");
 
     /// <summary>With a sentence about this call before the usual text.</summary>
     public static LoomException ToException(LoomErrorCode code, string first) => new(code, Message(code, first + " "));

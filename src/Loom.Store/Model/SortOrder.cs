@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Store;
 
-/// <summary>Order of a range's answer.</summary>
+/// <summary>Order of a range's response.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<SortOrder>))]
 public enum SortOrder : byte
 {

@@ -13,7 +13,7 @@ public sealed record TransactionResult : OperationResult
     public IReadOnlyList<OperationResult> Results { get; init; } = [];
 
     /// <summary>
-    /// This answer settles a retry: the branch and revision are those of the first application,
+    /// This response settles a retry: the branch and revision are those of the first application,
     /// its reads are gone.
     /// </summary>
     public bool Deduplicated { get; init; }

@@ -21,7 +21,7 @@ public sealed record WatchQuery(KeyRange Range)
     /// Each event holds the pair that was there before, unless there was none or compaction took it. Costs a read for
     /// each event.
     /// </summary>
-    public bool PreviousPairs { get; init; }
+    public bool PreviousValues { get; init; }
 
     /// <summary>
     /// Where nothing happens for <see cref="LoomOptions.WatchProgressInterval"/>, deliver an empty batch that says up

@@ -74,7 +74,7 @@ internal interface IKeyIndex
     /// stays: a watch from there must deliver that delete). Looks at up to about <paramref name="budget"/> keys and
     /// versions from <paramref name="cursor"/> on (null = start; updated), adds the records that nothing needs any more
     /// to <paramref name="removed"/>, and publishes. True when the last key was seen.
-    /// Readers that ask below the revision are turned away by the caller; readers at or above it keep their answers
+    /// Readers that ask below the revision are turned away by the caller; readers at or above it keep their responses
     /// while this runs.
     /// </summary>
     bool Compact(long revision, ref byte[]? cursor, int budget, List<RecordKey> removed);

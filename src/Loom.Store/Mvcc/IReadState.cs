@@ -8,7 +8,7 @@ namespace Loom.Store.Mvcc;
 /// </summary>
 internal interface IReadState
 {
-    /// <summary>Current revision: the header of an answer.</summary>
+    /// <summary>Current revision: the header of a response.</summary>
     long Revision { get; }
 
     /// <summary>Compacted revision; -1 when never compacted.</summary>
@@ -41,7 +41,7 @@ internal interface IReadState
     long Count(KeyRange range, long revision);
 
     /// <summary>
-    /// The answer will hold so many more bytes until it has left. Called before they are read, where that is known.
+    /// The response will hold so many more bytes until it has left. Called before they are read, where that is known.
     /// </summary>
     void Hold(long bytes);
 

@@ -5,7 +5,7 @@ namespace Loom.Store.Mvcc;
 /// <summary>
 /// The published state at one revision, for readers on any thread. It costs nothing to make and holds nothing open, so
 /// compaction may overtake it. So the reader asks afterwards whether the compacted revision has passed the revision
-/// that was read. If it has, the reader discards the answer (Reads/LocalReads does). Compaction publishes its revision
+/// that was read. If it has, the reader discards the response (Reads/LocalReads does). Compaction publishes its revision
 /// before it trims, so a trimmed answer is always noticed.
 /// </summary>
 internal readonly struct ReadView(
@@ -13,7 +13,7 @@ internal readonly struct ReadView(
     IRecordReads records,
     long revision,
     long compactRevision,
-    AnswerBound? bound = null
+    ResponseBound? bound = null
 ) : IReadState
 {
     public long Revision => revision;
@@ -40,8 +40,8 @@ internal readonly struct ReadView(
         return true;
     }
 
-    /// <summary>The same state for one answer that has a bound.</summary>
-    public ReadView Within(AnswerBound? answer) => new(index, records, revision, compactRevision, answer);
+    /// <summary>The same state for one response that has a bound.</summary>
+    public ReadView Within(ResponseBound? response) => new(index, records, revision, compactRevision, response);
 
     public void Visit<TVisitor>(KeyRange range, long at, ref TVisitor visitor)
         where TVisitor : struct, IKeyVisitor => Visit(index, range, at <= 0 ? revision : at, ref visitor);
@@ -67,11 +67,11 @@ internal readonly struct ReadView(
             return RecordReads.Read(records, head.At, key.Span);
         }
 
-        bound.Hold(AnswerBound.PairBytes + head.Mark.Bytes);
+        bound.Hold(ResponseBound.PairBytes + head.Mark.Bytes);
         KeyValue pair = RecordReads.Read(records, head.At, key.Span);
         if (head.Mark.Bytes == 0)
         {
-            bound.Hold(AnswerBound.BytesOf(pair));
+            bound.Hold(ResponseBound.BytesOf(pair));
         }
 
         return pair;

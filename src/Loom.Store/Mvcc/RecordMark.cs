@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace Loom.Store.Mvcc;
 
 /// <summary>
-/// What the index remembers of a record, so that the content of the state, the size of an answer and most of its
+/// What the index remembers of a record, so that the content of the state, the size of a response and most of its
 /// numbers are known without reading it back: 12 bytes.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]

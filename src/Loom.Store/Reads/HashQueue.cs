@@ -31,7 +31,7 @@ internal sealed class HashQueue(LocalReads reads) : IAsyncDisposable
         {
             if (Interlocked.Increment(ref callers) > MaxWaiting + 1)
             {
-                throw Faults.TooManyHashes(MaxWaiting);
+                throw NodeErrors.TooManyHashes(MaxWaiting);
             }
 
             await turn.WaitAsync(ending.Token).ConfigureAwait(false);
@@ -46,7 +46,7 @@ internal sealed class HashQueue(LocalReads reads) : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
         finally
         {

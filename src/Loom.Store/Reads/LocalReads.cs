@@ -41,7 +41,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
             {
                 ThrowUnlessOvertaken(state, view.Revision, exception);
             }
-            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
         }
     }
 
@@ -79,25 +79,25 @@ internal sealed class LocalReads(LoomStateMachine machine)
             long read = query.Revision.Number <= 0 ? view.Revision : query.Revision.Number;
             try
             {
-                RangeResult answer = RangeRule.Run(
+                RangeResult response = RangeRule.Run(
                     query,
-                    query.MaxBytes > 0 ? view.Within(new AnswerBound(query.MaxBytes)) : view
+                    query.MaxBytes > 0 ? view.Within(new ResponseBound(query.MaxBytes)) : view
                 );
                 if (state.CompactRevision <= read)
                 {
-                    result = answer;
+                    result = response;
                     return 0;
                 }
             }
-            catch (AnswerBoundException)
+            catch (ResponseBoundException)
             {
-                throw Faults.AnswerTooLarge(RangeWeight.Of(query, view), query.MaxBytes);
+                throw NodeErrors.ResponseTooLarge(RangeWeight.Of(query, view), query.MaxBytes);
             }
             catch (RecordGoneException exception)
             {
                 ThrowUnlessOvertaken(state, read, exception);
             }
-            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
             {
                 LoomErrorCode refusal = TransactionRule.Read(
                     transaction,
-                    transaction.MaxBytes > 0 ? view.Within(new AnswerBound(transaction.MaxBytes)) : view,
+                    transaction.MaxBytes > 0 ? view.Within(new ResponseBound(transaction.MaxBytes)) : view,
                     out result
                 );
 
@@ -124,9 +124,9 @@ internal sealed class LocalReads(LoomStateMachine machine)
                     return refusal;
                 }
             }
-            catch (AnswerBoundException)
+            catch (ResponseBoundException)
             {
-                throw Faults.AnswerTooLarge(RangeWeight.Of(transaction, view), transaction.MaxBytes);
+                throw NodeErrors.ResponseTooLarge(RangeWeight.Of(transaction, view), transaction.MaxBytes);
             }
             catch (RecordGoneException exception)
             {
@@ -135,7 +135,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
                     throw Corruption(exception);
                 }
             }
-            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
             {
                 return RequestWork.Allows(command, state.View);
             }
-            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
         }
     }
 
@@ -199,7 +199,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
                     throw Corruption(exception);
                 }
             }
-            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
         }
     }
 
@@ -221,7 +221,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
             {
                 ThrowUnlessOvertaken(state, view.Revision, exception);
             }
-            catch (LoomException fault) when (IsReplaced(state, fault)) { }
+            catch (LoomException error) when (IsReplaced(state, error)) { }
         }
     }
 
@@ -240,8 +240,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
         return oldest;
     }
 
-    private bool IsReplaced(StateGeneration state, LoomException fault) =>
-        fault.Code == LoomErrorCode.Stopped && machine.Current != state;
+    private bool IsReplaced(StateGeneration state, LoomException error) =>
+        error.Code == LoomErrorCode.Stopped && machine.Current != state;
 
     private static void ThrowUnlessOvertaken(StateGeneration state, long read, RecordGoneException exception)
     {

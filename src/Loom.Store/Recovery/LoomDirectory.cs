@@ -20,7 +20,7 @@ public static class LoomDirectory
         {
             using RaftDirectory directory = RaftDirectory.OpenForReading(path);
             RaftDirectoryReport raft = directory.Examine();
-            List<CheckpointReport> checkpoints = new CheckpointExamination(
+            List<CheckpointReport> checkpoints = new CheckpointInspector(
                 Path.Combine(directory.Path, "records"),
                 raft.ClusterId,
                 raft.MemberId
@@ -33,7 +33,7 @@ public static class LoomDirectory
                 Checkpoints = checkpoints,
                 Damage =
                 [
-                    .. raft.Faults.Select(fault => fault.Message),
+                    .. raft.Faults.Select(exception => exception.Message),
                     .. raft.Dispensable,
                     .. checkpoints.Select(checkpoint => checkpoint.Damage).OfType<string>(),
                 ],
@@ -41,9 +41,9 @@ public static class LoomDirectory
                 Start = obstacle ?? start,
             };
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.Translate(fault, isWrite: false, CancellationToken.None);
+            throw NodeErrors.Translate(exception, isWrite: false, CancellationToken.None);
         }
     }
 

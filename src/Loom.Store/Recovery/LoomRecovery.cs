@@ -35,7 +35,10 @@ public static class LoomRecovery
                 Token = raft.Token,
                 Starts = raft.Starts,
                 Written = LastWrite(directory.Path),
-                Problem = raft.Faults.Count == 0 ? null : string.Join(" ", raft.Faults.Select(fault => fault.Message)),
+                Problem =
+                    raft.Faults.Count == 0
+                        ? null
+                        : string.Join(" ", raft.Faults.Select(exception => exception.Message)),
             };
             try
             {
@@ -46,9 +49,9 @@ public static class LoomRecovery
                 return found with { Problem = found.Problem ?? e.Message };
             }
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.Translate(fault, isWrite: false, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
     }
 
@@ -98,13 +101,13 @@ public static class LoomRecovery
             LoomBackupReport? saved = File.Exists(backup) ? LoomBackup.Verify(backup, keys, cancellationToken) : null;
             if (saved is not null && !IsOf(saved, replay))
             {
-                throw Faults.TargetExists(backup);
+                throw NodeErrors.TargetExists(backup);
             }
 
             RaftRestoration.RemoveUnused(options.DataDirectory, saved is null ? [] : Convert.FromHexString(saved.Hash));
             if (!RaftRestoration.IsFree(options.DataDirectory))
             {
-                throw Faults.TargetExists(options.DataDirectory);
+                throw NodeErrors.TargetExists(options.DataDirectory);
             }
 
             if (saved is null)
@@ -112,9 +115,9 @@ public static class LoomRecovery
                 await SaveAsync(replay, backup, keys, cancellationToken).ConfigureAwait(false);
             }
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Faults.Translate(fault, isWrite: false, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
 
         return LoomBackup.Restore(backup, options, revisionBump, cancellationToken: cancellationToken);

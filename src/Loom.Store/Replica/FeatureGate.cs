@@ -7,10 +7,10 @@ namespace Loom.Store.Replica;
 
 /// <summary>Keeps commands out of the log that a member of an older version cannot read (0030).</summary>
 /// <param name="node">Knows the feature level, and the members.</param>
-/// <param name="patience">A cluster that has just formed, or whose last member was just upgraded, gets this time to
+/// <param name="timeout">A cluster that has just formed, or whose last member was just upgraded, gets this time to
 /// raise its level.</param>
 /// <param name="time">The host's clock.</param>
-internal sealed class FeatureGate(IRaftNode node, TimeSpan patience, TimeProvider time)
+internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
@@ -29,7 +29,7 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan patience, TimeProvide
         long began = time.GetTimestamp();
         while (node.Configuration.FeatureLevel < CommandLevel.Extended)
         {
-            if (!IsRising(node.Status) || time.GetElapsedTime(began) >= patience)
+            if (!IsRising(node.Status) || time.GetElapsedTime(began) >= timeout)
             {
                 return grant with { IsOwned = false };
             }
@@ -78,12 +78,12 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan patience, TimeProvide
             string[] old = Names(status, peer => peer.ProtocolVersion > 0 && peer.ProtocolVersion < level);
             if (old.Length > 0)
             {
-                throw Faults.OlderMember(old, isKnown: true, Describe(payload));
+                throw NodeErrors.OlderMember(old, isKnown: true, Describe(payload));
             }
 
-            if (time.GetElapsedTime(began) >= patience)
+            if (time.GetElapsedTime(began) >= timeout)
             {
-                throw Faults.OlderMember(Names(status, peer => !peer.Connected), isKnown: false, Describe(payload));
+                throw NodeErrors.OlderMember(Names(status, peer => !peer.Connected), isKnown: false, Describe(payload));
             }
 
             await PauseAsync(cancellationToken).ConfigureAwait(false);

@@ -49,7 +49,7 @@ internal sealed class LeaseRenewals(
     /// <param name="cancellationToken">Stops the waiting.</param>
     public Task<LeaseRenewal> RenewAsync(string? caller, long id, CancellationToken cancellationToken)
     {
-        Task<LeaseRenewal> answer;
+        Task<LeaseRenewal> response;
         Line line;
         Batch? starts = null;
         lock (gate)
@@ -61,7 +61,7 @@ internal sealed class LeaseRenewals(
                 if (waiting >= maxWaiting || line.Waiting.Count >= limit)
                 {
                     Forget(line);
-                    throw Faults.TooManyRenewals(limit);
+                    throw NodeErrors.TooManyRenewals(limit);
                 }
 
                 line.Waiting.Add(
@@ -71,7 +71,7 @@ internal sealed class LeaseRenewals(
                 waiting++;
             }
 
-            answer = source.Task;
+            response = source.Task;
             if (
                 line.UnderWay > 0
                 && (line.UnderWay == MaxOfOne || Environment.TickCount64 - line.Since < slowMilliseconds)
@@ -96,7 +96,7 @@ internal sealed class LeaseRenewals(
             _ = SendAsync(starts);
         }
 
-        return answer.WaitAsync(cancellationToken);
+        return response.WaitAsync(cancellationToken);
     }
 
     /// <summary>
@@ -227,15 +227,15 @@ internal sealed class LeaseRenewals(
     }
 
     /// <summary>
-    /// A retry of the node's that met its own first application has lost the answer (P2). To renew once more does no
+    /// A retry of the node's that met its own first application has lost the response (P2). To renew once more does no
     /// harm, and has one.
     /// </summary>
     private async ValueTask<RenewResult> ProposeAsync(LeaseRenewCommand command)
     {
         for (int tries = 0; ; tries++)
         {
-            ProposalResult answer = await propose(command, CancellationToken.None).ConfigureAwait(false);
-            if (answer.Result is RenewResult result)
+            ProposalResult response = await propose(command, CancellationToken.None).ConfigureAwait(false);
+            if (response.Result is RenewResult result)
             {
                 return result;
             }

@@ -27,7 +27,7 @@ internal sealed partial class StoreReplica
     public OperationLimits Operations => OperationLimits.Of(Options.MaxTransactionOperations);
 
     /// <summary>The part of the quota that no enqueue may take, because a job needs space to run and end (J5).</summary>
-    private long JobReserveBytes => Math.Max(0, duties.QuotaBytes / 5);
+    private long JobReserveBytes => Math.Max(0, maintenance.QuotaBytes / 5);
 
     /// <summary>The token with this digest, which is used now; null: there is none, or its time is over.</summary>
     public KnownToken? UseToken(ReadOnlyMemory<byte> digest) =>
@@ -41,9 +41,9 @@ internal sealed partial class StoreReplica
     public void Check(Command command)
     {
         ThrowIfClosed();
-        if (RequestChecks.CheckForm(command, Operations) is { } fault)
+        if (RequestChecks.CheckForm(command, Operations) is { } error)
         {
-            throw Refusals.ToException(fault);
+            throw Refusals.ToException(error);
         }
     }
 
@@ -52,16 +52,16 @@ internal sealed partial class StoreReplica
     {
         if (!Reads.IsAffordable(command))
         {
-            throw Faults.TooMuchWork(RequestWork.MaxKeys, RequestWork.MaxBytes);
+            throw NodeErrors.TooMuchWork(RequestWork.MaxKeys, RequestWork.MaxBytes);
         }
 
         if (
-            WriteAnswer.MostOf(command) is > 0 and long most
-            && WriteAnswer.Weigh(command, Machine.Current.View) is var bytes
+            WriteResponseSize.MostOf(command) is > 0 and long most
+            && WriteResponseSize.Weigh(command, Machine.Current.View) is var bytes
             && bytes > most
         )
         {
-            throw Faults.AnswerTooLarge(bytes, most);
+            throw NodeErrors.ResponseTooLarge(bytes, most);
         }
 
         long cost = SpaceCost.Of(command);
@@ -88,7 +88,7 @@ internal sealed partial class StoreReplica
         if (AlarmRule.Stops(Machine.Current.Alarms, command) != 0)
         {
             // It may have been disarmed where the caller comes from: asked through the quorum, which costs the log
-            // nothing, the answer is as good as that of an entry.
+            // nothing, the response is as good as that of an entry.
             await WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
             LoomErrorCode stop = AlarmRule.Stops(Machine.Current.Alarms, command);
             if (stop != 0)
@@ -119,7 +119,7 @@ internal sealed partial class StoreReplica
             }
             catch (RaftException exception)
             {
-                throw Faults.Translate(exception, isWrite: false, cancellationToken);
+                throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
             }
         }
         else if (!consistency.IsLocal && Machine.Revision < consistency.MinimumRevision.Number)
@@ -136,7 +136,7 @@ internal sealed partial class StoreReplica
         }
         catch (RaftException exception)
         {
-            throw Faults.Translate(exception, isWrite: false, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed partial class StoreReplica
         }
         catch (RaftException exception)
         {
-            throw Faults.Translate(exception, isWrite: true, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: true, cancellationToken);
         }
     }
 
@@ -166,11 +166,11 @@ internal sealed partial class StoreReplica
         }
         catch (RaftException exception)
         {
-            throw Faults.Translate(exception, isWrite: false, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
         }
     }
 
-    private bool HasSpace(long cost) => duties.Refusal is null && duties.FitsQuota(cost);
+    private bool HasSpace(long cost) => maintenance.Refusal is null && maintenance.FitsQuota(cost);
 
     /// <summary>
     /// Before the log gets longer by a put (S6): the disks, then the quota. An alarm stops it in apply all the same,
@@ -178,21 +178,24 @@ internal sealed partial class StoreReplica
     /// </summary>
     private async ValueTask RequireSpaceAsync(long cost, long reserve)
     {
-        if (duties.Refusal is { } refusal)
+        if (maintenance.Refusal is { } refusal)
         {
-            throw Faults.NoDisk(refusal);
+            throw NodeErrors.NoDisk(refusal);
         }
 
-        if (!duties.FitsQuota(cost + reserve) && !await duties.MakeRoomAsync(cost + reserve).ConfigureAwait(false))
+        if (
+            !maintenance.FitsQuota(cost + reserve)
+            && !await maintenance.MakeRoomAsync(cost + reserve).ConfigureAwait(false)
+        )
         {
             // An alarm would stop the workers too.
             if (reserve > 0)
             {
-                throw Faults.NoRoomForJobs(Machine.Current.Sizes.InUseBytes, duties.QuotaBytes);
+                throw NodeErrors.NoRoomForJobs(Machine.Current.Sizes.InUseBytes, maintenance.QuotaBytes);
             }
 
-            await duties.RaiseQuotaAlarmAsync().ConfigureAwait(false);
-            throw Faults.QuotaReached(Machine.Current.Sizes.InUseBytes, cost, duties.QuotaBytes);
+            await maintenance.RaiseQuotaAlarmAsync().ConfigureAwait(false);
+            throw NodeErrors.QuotaReached(Machine.Current.Sizes.InUseBytes, cost, maintenance.QuotaBytes);
         }
     }
 
@@ -206,7 +209,7 @@ internal sealed partial class StoreReplica
         // The limit is for callers. A small one must not keep leases from ending.
         if (payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)
         {
-            throw Faults.TooLarge(payload.Length, Options.MaxRequestBytes);
+            throw NodeErrors.TooLarge(payload.Length, Options.MaxRequestBytes);
         }
 
         await features.RequireAsync(payload, cancellationToken).ConfigureAwait(false);
@@ -214,10 +217,10 @@ internal sealed partial class StoreReplica
         using Activity? activity = StoreMetrics.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
         long began = metrics?.MeasuresWrites == true ? time.GetTimestamp() : 0;
-        ProposalResult answer;
+        ProposalResult response;
         try
         {
-            answer = await node.ProposeAsync(payload, isReserved: SpaceCost.Of(command) == 0, cancellationToken)
+            response = await node.ProposeAsync(payload, isReserved: SpaceCost.Of(command) == 0, cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (RaftException exception)
@@ -225,7 +228,7 @@ internal sealed partial class StoreReplica
             metrics?.Failed(exception.Outcome);
             Observer?.Failed(command, payload.Length, exception, activity);
             _ = activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
-            throw Faults.Translate(exception, isWrite: true, cancellationToken);
+            throw NodeErrors.Translate(exception, isWrite: true, cancellationToken);
         }
 
         if (began != 0)
@@ -233,13 +236,13 @@ internal sealed partial class StoreReplica
             metrics!.Written(time.GetElapsedTime(began));
         }
 
-        Observer?.Written(command, payload.Length, answer, activity);
-        return answer.Outcome.Code == 0 ? answer : throw Refusals.ToException((LoomErrorCode)answer.Outcome.Code);
+        Observer?.Written(command, payload.Length, response, activity);
+        return response.Outcome.Code == 0 ? response : throw Refusals.ToException((LoomErrorCode)response.Outcome.Code);
     }
 
     private async ValueTask WaitForRevisionAsync(long revision, CancellationToken cancellationToken)
     {
-        RevisionWait wait = Machine.Waiters.Wait(revision) ?? throw Faults.TooManyWaiters(RevisionWaiters.Limit);
+        RevisionWait wait = Machine.Waiters.Wait(revision) ?? throw NodeErrors.TooManyWaiters(RevisionWaiters.Limit);
         try
         {
             // It may have been published between the two looks, and then nothing releases this wait.
@@ -250,11 +253,11 @@ internal sealed partial class StoreReplica
         }
         catch (TimeoutException)
         {
-            throw Faults.RevisionNotReached(revision, Machine.Revision, Options.RequestTimeout);
+            throw NodeErrors.RevisionNotReached(revision, Machine.Revision, Options.RequestTimeout);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
         finally
         {

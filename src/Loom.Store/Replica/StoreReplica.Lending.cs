@@ -20,7 +20,7 @@ internal sealed partial class StoreReplica
             (command, cancellationToken) =>
                 Volatile.Read(ref lent.disposed) == 0
                     ? lent.ProposeAsync(command, cancellationToken)
-                    : throw Faults.Closed()
+                    : throw NodeErrors.Closed()
         );
         return lent;
     }

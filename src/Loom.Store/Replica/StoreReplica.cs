@@ -14,16 +14,16 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// The replica in this process, which all callers share: the node, its state, the duties, reads and watches. Here it is
-/// put together and closed; the other part has what a call asks of it. Who calls is judged on the floor above.
+/// The replica in this process, which all callers share: the node, its state, the tasks, reads and watches. Here it is
+/// put together and closed; the other part has what a call asks of it. Who calls is checked on the floor above.
 /// </summary>
 internal sealed partial class StoreReplica : IAsyncDisposable
 {
-    private static readonly TimeSpan PartPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PartTimeout = TimeSpan.FromSeconds(2);
 
     private readonly IRaftNode node;
     private readonly IndexTrimming trimming;
-    private readonly StoreDuties duties;
+    private readonly MaintenanceLoop maintenance;
     private readonly FeatureGate features;
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
@@ -57,7 +57,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         Renewals = new LeaseRenewals(ProposeAsync);
         ILogger log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");
         trimming = new IndexTrimming(machine, log);
-        duties = new StoreDuties(node, machine, options, ProposeCheckedAsync, freeDiskBytes, time, log);
+        maintenance = new MaintenanceLoop(node, machine, options, ProposeCheckedAsync, freeDiskBytes, time, log);
         watches = new WatchDispatcher(
             machine.Watches,
             () => node.Status.Failure,
@@ -96,9 +96,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public HashQueue Hashes { get; }
 
-    public AuditNotes Notes => duties.Notes;
+    public AuditNotes Notes => maintenance.Notes;
 
-    public MemberQuestions Questions => node.Questions;
+    public MemberRpc Rpc => node.Rpc;
 
     /// <summary>The journal of events, which closes with the replica. Null: nothing is on a disk.</summary>
     public EventKeeper? Events { get; init; }
@@ -107,7 +107,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public LeaseRenewals Renewals { get; private set; }
 
     /// <summary>Cluster time as well as this member can tell it, ns.</summary>
-    public long ClusterTime => duties.ClusterTime;
+    public long ClusterTime => maintenance.ClusterTime;
 
     /// <summary>A consistent picture.</summary>
     public LoomStatus Status
@@ -125,9 +125,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 CompactRevision = new Revision(state.CompactRevision),
                 Epoch = state.Epoch,
                 Alarms = state.Alarms.All,
-                SpaceRefusal = duties.Refusal,
-                QuotaBytes = duties.QuotaBytes,
-                DiskFreeBytes = duties.FreeBytes,
+                SpaceRefusal = maintenance.Refusal,
+                QuotaBytes = maintenance.QuotaBytes,
+                DiskFreeBytes = maintenance.FreeBytes,
                 Keys = state.Index.LiveKeys,
                 Versions = state.Versions,
                 Watches = Machine.Watches.Count,
@@ -150,7 +150,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         if (Volatile.Read(ref disposed) != 0)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
     }
 
@@ -173,7 +173,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 Backups?.DisposeAsync().AsTask() ?? Task.CompletedTask,
                 Events?.DisposeAsync().AsTask() ?? Task.CompletedTask,
                 EndOrLeaveAsync(trimming),
-                EndOrLeaveAsync(duties),
+                EndOrLeaveAsync(maintenance),
                 watches.DisposeAsync().AsTask(),
                 Hashes.DisposeAsync().AsTask()
             )
@@ -194,6 +194,6 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private static async Task EndOrLeaveAsync(IAsyncDisposable part) =>
         await part.DisposeAsync()
             .AsTask()
-            .WaitAsync(PartPatience)
+            .WaitAsync(PartTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

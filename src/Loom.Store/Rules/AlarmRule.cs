@@ -32,10 +32,10 @@ internal static class AlarmRule
         }
 
         // As in etcd: the alarm as it is active now; of a disarming the one that was, or none.
-        Alarm? answer = command.Raises ? known ?? wanted : known;
+        Alarm? response = command.Raises ? known ?? wanted : known;
         return new Decision(
-            new Outcome(0, 0, state.Revision, answer is null ? 0 : 1),
-            wantsResult ? new AlarmResult(new Revision(state.Revision), answer) : null
+            new Outcome(0, 0, state.Revision, response is null ? 0 : 1),
+            wantsResult ? new AlarmResult(new Revision(state.Revision), response) : null
         );
     }
 

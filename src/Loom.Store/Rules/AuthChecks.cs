@@ -9,27 +9,27 @@ namespace Loom.Store.Rules;
 /// </summary>
 internal static class AuthChecks
 {
-    private static readonly Fault NoUser = new(LoomErrorCode.UserNameEmpty);
-    private static readonly Fault NoRole = new(LoomErrorCode.RoleNameEmpty);
-    private static readonly Fault LongName = new(
+    private static readonly RequestError NoUser = new(LoomErrorCode.UserNameEmpty);
+    private static readonly RequestError NoRole = new(LoomErrorCode.RoleNameEmpty);
+    private static readonly RequestError LongName = new(
         LoomErrorCode.InvalidRequest,
         "the name of a user or role is longer than 256 bytes. Shorten it"
     );
-    private static readonly Fault LongHash = new(
+    private static readonly RequestError LongHash = new(
         LoomErrorCode.InvalidRequest,
         "the hash of a password is longer than 128 bytes. It is none"
     );
-    private static readonly Fault NotGiven = new(LoomErrorCode.PermissionNotGiven);
-    private static readonly Fault EmptyRange = new(
+    private static readonly RequestError NotGiven = new(LoomErrorCode.PermissionNotGiven);
+    private static readonly RequestError EmptyRange = new(
         LoomErrorCode.InvalidAuthManagement,
         "the permission's range holds no key. Its end must be above its start"
     );
-    private static readonly Fault LongKey = new(
+    private static readonly RequestError LongKey = new(
         LoomErrorCode.InvalidRequest,
         "a key of the permission is longer than 65,535 bytes, as no key may be. Shorten it"
     );
 
-    public static Fault? Check(Command command) =>
+    public static RequestError? Check(Command command) =>
         command switch
         {
             UserAddCommand user => CheckUser(user.Name) ?? CheckHash(user.PasswordHash),
@@ -44,15 +44,15 @@ internal static class AuthChecks
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    private static Fault? CheckUser(string name) => name.Length == 0 ? NoUser : CheckLength(name);
+    private static RequestError? CheckUser(string name) => name.Length == 0 ? NoUser : CheckLength(name);
 
-    private static Fault? CheckLength(string name) =>
+    private static RequestError? CheckLength(string name) =>
         Encoding.UTF8.GetByteCount(name) > AuthLimits.MaxNameBytes ? LongName : null;
 
-    private static Fault? CheckHash(ReadOnlyMemory<byte> hash) =>
+    private static RequestError? CheckHash(ReadOnlyMemory<byte> hash) =>
         hash.Length > AuthLimits.MaxHashBytes ? LongHash : null;
 
-    private static Fault? CheckGranted(Permission permission)
+    private static RequestError? CheckGranted(Permission permission)
     {
         KeyRange range = permission.Range;
         return permission.Kind > PermissionKind.ReadWrite ? NotGiven

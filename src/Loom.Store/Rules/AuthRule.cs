@@ -8,7 +8,7 @@ namespace Loom.Store.Rules;
 /// <summary>
 /// Users and roles, by etcd's rules: enabling needs the user root with the role root; while it is enabled neither can
 /// be taken away. Nothing here adds a revision of the store; all but enabling, and what changes nothing, adds an auth
-/// revision. Who may ask for it is <see cref="Authorisation"/>'s.
+/// revision. Who may ask for it is <see cref="Authorization"/>'s.
 /// </summary>
 internal static class AuthRule
 {
@@ -42,7 +42,7 @@ internal static class AuthRule
     }
 
     /// <summary>
-    /// The password was right at one auth revision; if users changed since, it may not be any more. The answer's number
+    /// The password was right at one auth revision; if users changed since, it may not be any more. The response's number
     /// is the index of the entry, which the token's text names.
     /// </summary>
     public static Decision Authenticate(AuthenticateCommand command, StagedView state, bool wantsResult)

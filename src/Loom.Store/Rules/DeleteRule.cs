@@ -17,7 +17,7 @@ internal static class DeleteRule
     public static long Stage(DeleteOperation delete, StagedView state, bool wantsResult, out DeleteResult? result)
     {
         List<KeyValue> previous = [];
-        if (wantsResult && delete.PreviousPairs)
+        if (wantsResult && delete.PreviousValues)
         {
             _ = RangeReads.InKeyOrder(new RangeQuery(delete.Range), state, previous);
         }

@@ -40,7 +40,7 @@ internal static class LeaseRule
     }
 
     /// <summary>
-    /// Those that are there get their whole time again, also when they are due; the answer says 0 for those that are
+    /// Those that are there get their whole time again, also when they are due; the response says 0 for those that are
     /// not, and less for those that the caller may not renew.
     /// </summary>
     public static Decision Renew(LeaseRenewCommand command, StagedView state, bool wantsResult)
@@ -50,7 +50,7 @@ internal static class LeaseRule
         long[]? seconds = wantsResult ? new long[ids.Count] : null;
         for (int i = 0; i < ids.Count; i++)
         {
-            if (!Authorisation.MayRenew(command, ids[i], state.Auth, state.Leases))
+            if (!Authorization.MayRenew(command, ids[i], state.Auth, state.Leases))
             {
                 seconds?[i] = RenewResult.Denied;
             }

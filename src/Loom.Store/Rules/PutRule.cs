@@ -43,7 +43,7 @@ internal static class PutRule
     {
         result = null;
         bool keeps = put.IgnoreValue || put.IgnoreLease;
-        KeyValue? previous = keeps || (put.PreviousPair && wantsResult) ? state.Find(put.Key, 0) : null;
+        KeyValue? previous = keeps || (put.PreviousValue && wantsResult) ? state.Find(put.Key, 0) : null;
         if (keeps && previous is null)
         {
             return false;
@@ -66,7 +66,7 @@ internal static class PutRule
             put.IgnoreLease ? previous!.Lease : put.Lease
         );
         result = wantsResult
-            ? new PutResult { Revision = new Revision(revision), Previous = put.PreviousPair ? previous : null }
+            ? new PutResult { Revision = new Revision(revision), Previous = put.PreviousValue ? previous : null }
             : null;
         return true;
     }

@@ -5,11 +5,11 @@ namespace Loom.Store.Rules;
 
 /// <summary>A key that a query may answer with.</summary>
 /// <param name="Head">What is known of its version.</param>
-/// <param name="Key">The key itself, where the answer needs no more; else null.</param>
+/// <param name="Key">The key itself, where the response needs no more; else null.</param>
 internal readonly record struct ChosenKey(KeyHead Head, byte[]? Key);
 
 /// <summary>
-/// Reads the pairs of a range a page at a time (<see cref="AnswerPage"/>), so that what is read and not answered is
+/// Reads the pairs of a range a page at a time (<see cref="ResponsePage"/>), so that what is read and not answered is
 /// never more than a page.
 /// Keys without values come from the index, unless a lease or a number stands in the record alone.
 /// </summary>
@@ -23,7 +23,7 @@ internal static class RangeReads
         where TState : IReadState
     {
         KeyRange rest = query.Range;
-        AnswerPage page = new(query.KeysOnly);
+        ResponsePage page = new(query.KeysOnly);
         while (true)
         {
             Walk walk = new(page, query.KeysOnly, query.Limit > 0 ? query.Limit - pairs.Count : long.MaxValue);
@@ -64,7 +64,7 @@ internal static class RangeReads
     public static void Read<TState>(RangeQuery query, IEnumerable<ChosenKey> chosen, TState state, List<KeyValue> pairs)
         where TState : IReadState
     {
-        AnswerPage page = new(query.KeysOnly);
+        ResponsePage page = new(query.KeysOnly);
         foreach (ChosenKey key in chosen)
         {
             if (!page.Add(key.Head, key.Key))
@@ -93,7 +93,7 @@ internal static class RangeReads
     private static void Learn<TState>(List<ChosenKey> chosen, TState state)
         where TState : IReadState
     {
-        const int Together = AnswerPage.MaxBytes / AnswerPage.UnknownBytes;
+        const int Together = ResponsePage.MaxBytes / ResponsePage.UnknownBytes;
         List<RecordKey> places = new(Together);
         List<int> unknown = new(Together);
         List<KeyValue> pairs = new(Together);
@@ -125,14 +125,14 @@ internal static class RangeReads
     }
 
     /// <summary>Fills a page.</summary>
-    private struct Walk(AnswerPage page, bool isKeysOnly, long limit) : IKeyVisitor
+    private struct Walk(ResponsePage page, bool isKeysOnly, long limit) : IKeyVisitor
     {
         /// <summary>Where the next page begins; null: this is the last one.</summary>
         public byte[]? Next { get; private set; }
 
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
-            if (page.Add(head, AnswerPage.KeyIfAll(isKeysOnly, key, head)) && page.Count < limit)
+            if (page.Add(head, ResponsePage.KeyIfAll(isKeysOnly, key, head)) && page.Count < limit)
             {
                 return true;
             }
@@ -152,7 +152,7 @@ internal static class RangeReads
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
             LacksNumbers |= !head.IsKnown;
-            chosen.Add(new ChosenKey(head, AnswerPage.KeyIfAll(isKeysOnly, key, head)));
+            chosen.Add(new ChosenKey(head, ResponsePage.KeyIfAll(isKeysOnly, key, head)));
             return limit <= 0 || chosen.Count < limit;
         }
     }

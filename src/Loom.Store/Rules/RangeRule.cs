@@ -62,7 +62,7 @@ internal static class RangeRule
     }
 
     /// <summary>
-    /// Whether the answer is chosen among all keys of the range, and does not just follow their order.
+    /// Whether the response is chosen among all keys of the range, and does not just follow their order.
     /// </summary>
     public static bool IsChosen(RangeQuery query) => OrderOf(query) != SortOrder.None || query.IsFiltered;
 

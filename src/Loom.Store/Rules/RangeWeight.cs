@@ -3,8 +3,8 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What an answer holds in memory, about, by what the index knows. Nothing is read and nothing is kept, however large
-/// it is: this runs for answers that were just refused for their size, and many may be at a time.
+/// What a response holds in memory, about, by what the index knows. Nothing is read and nothing is kept, however large
+/// it is: this runs for responses that were just refused for their size, and many may be at a time.
 /// </summary>
 internal static class RangeWeight
 {
@@ -54,11 +54,11 @@ internal static class RangeWeight
         public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
         {
             long bytes =
-                AnswerBound.PairBytes
+                ResponseBound.PairBytes
                 + (
                     isKeysOnly ? key.Length
                     : head.Mark.Bytes > 0 ? head.Mark.Bytes
-                    : AnswerBound.GuessedBytes
+                    : ResponseBound.GuessedBytes
                 );
             Bytes += bytes;
             Largest = Math.Max(Largest, bytes);

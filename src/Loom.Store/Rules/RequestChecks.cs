@@ -7,43 +7,44 @@ namespace Loom.Store.Rules;
 
 /// <summary>
 /// What makes a request impossible whatever the state: checked before a proposal, so that the log stays clean, and
-/// again in apply. Order as in etcd: the first fault found is the answer.
+/// again in apply. Order as in etcd: the first fault found is the response.
 /// In two steps: <see cref="CheckForm(Command, OperationLimits)"/> costs no more than reading the request, so it may
 /// come before the caller is known; <see cref="CheckKeys"/> sorts the keys, and comes after.
 /// </summary>
 internal static class RequestChecks
 {
-    private static readonly Fault EmptyKey = new(LoomErrorCode.EmptyKey);
-    private static readonly Fault ValueProvided = new(LoomErrorCode.ValueProvided);
-    private static readonly Fault LeaseProvided = new(LoomErrorCode.LeaseProvided);
-    private static readonly Fault InvalidSort = new(LoomErrorCode.InvalidSort);
-    private static readonly Fault Duplicate = new(LoomErrorCode.DuplicateKey);
+    private static readonly RequestError EmptyKey = new(LoomErrorCode.EmptyKey);
+    private static readonly RequestError ValueProvided = new(LoomErrorCode.ValueProvided);
+    private static readonly RequestError LeaseProvided = new(LoomErrorCode.LeaseProvided);
+    private static readonly RequestError InvalidSort = new(LoomErrorCode.InvalidSort);
+    private static readonly RequestError Duplicate = new(LoomErrorCode.DuplicateKey);
 
-    private static readonly Fault UnknownAlarm = new(
+    private static readonly RequestError UnknownAlarm = new(
         LoomErrorCode.InvalidRequest,
         "this kind of alarm is not known. Name NOSPACE or CORRUPT"
     );
 
-    private static readonly Fault NoLeaseId = new(
+    private static readonly RequestError NoLeaseId = new(
         LoomErrorCode.InvalidRequest,
         "a lease needs an id other than 0. Leave it out, and one is chosen"
     );
-    private static readonly Fault LongLease = new(LoomErrorCode.LeaseTooLong);
-    private static readonly Fault ShortLease = new(
+    private static readonly RequestError LongLease = new(LoomErrorCode.LeaseTooLong);
+    private static readonly RequestError ShortLease = new(
         LoomErrorCode.InvalidRequest,
         "a lease lives at least one second. Ask for more"
     );
 
     /// <summary>As apply asks: by the bounds of the log, which every member of every setting holds.</summary>
-    public static Fault? Check(Command command) => CheckForm(command, OperationLimits.OfLog) ?? CheckKeys(command);
+    public static RequestError? Check(Command command) =>
+        CheckForm(command, OperationLimits.OfLog) ?? CheckKeys(command);
 
     /// <summary>The fault of a transaction that writes a key twice.</summary>
-    public static Fault? CheckKeys(Command command) =>
+    public static RequestError? CheckKeys(Command command) =>
         command is TransactionCommand { Transaction: { } transaction } && DuplicateKeys.Has(transaction)
             ? Duplicate
             : null;
 
-    public static Fault? CheckForm(Command command, OperationLimits limits) =>
+    public static RequestError? CheckForm(Command command, OperationLimits limits) =>
         command switch
         {
             LeaseGrantCommand grant => grant.Seconds > Lease.MaxSeconds ? LongLease
@@ -64,12 +65,12 @@ internal static class RequestChecks
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
-    public static Fault? Check(RangeQuery query) =>
+    public static RequestError? Check(RangeQuery query) =>
         CheckKey(query.Range.Start) ?? (query.SortTarget > SortTarget.Value ? InvalidSort : null);
 
-    public static Fault? Check(PutOperation put)
+    public static RequestError? Check(PutOperation put)
     {
-        Fault? key = CheckKey(put.Key);
+        RequestError? key = CheckKey(put.Key);
         return key
             ?? (
                 put.IgnoreValue && !put.Value.IsEmpty ? ValueProvided
@@ -78,21 +79,21 @@ internal static class RequestChecks
             );
     }
 
-    public static Fault? Check(DeleteOperation delete) => CheckKey(delete.Range.Start);
+    public static RequestError? Check(DeleteOperation delete) => CheckKey(delete.Range.Start);
 
-    public static Fault? CheckForm(Transaction transaction, OperationLimits limits)
+    public static RequestError? CheckForm(Transaction transaction, OperationLimits limits)
     {
         int together = limits.Together;
-        Fault? fault = CheckOperations(transaction, limits.InList, CommandLimits.MaxNesting, ref together);
-        return fault?.Code == LoomErrorCode.TooManyOperations ? TooMany(limits) : fault;
+        RequestError? error = CheckOperations(transaction, limits.InList, CommandLimits.MaxNesting, ref together);
+        return error?.Code == LoomErrorCode.TooManyOperations ? TooMany(limits) : error;
     }
 
-    private static Fault? CheckKey(ReadOnlyMemory<byte> key) =>
+    private static RequestError? CheckKey(ReadOnlyMemory<byte> key) =>
         key.IsEmpty ? EmptyKey
         : key.Length > CommandLimits.MaxKeyBytes ? LongKey(key.Length)
         : null;
 
-    private static Fault LongKey(int bytes) =>
+    private static RequestError LongKey(int bytes) =>
         new(
             LoomErrorCode.InvalidRequest,
             string.Create(
@@ -101,7 +102,7 @@ internal static class RequestChecks
             )
         );
 
-    private static Fault TooMany(OperationLimits limits) =>
+    private static RequestError TooMany(OperationLimits limits) =>
         new(
             LoomErrorCode.TooManyOperations,
             string.Create(
@@ -114,21 +115,21 @@ internal static class RequestChecks
     /// A transaction uses up the longest of its three lists; what is nested in it shares the rest. Every operation uses
     /// up what the whole request may hold.
     /// </summary>
-    private static Fault? CheckOperations(Transaction transaction, int budget, int nesting, ref int together)
+    private static RequestError? CheckOperations(Transaction transaction, int budget, int nesting, ref int together)
     {
         int used = Math.Max(transaction.Compares.Count, Math.Max(transaction.Success.Count, transaction.Failure.Count));
         together -= transaction.Compares.Count + transaction.Success.Count + transaction.Failure.Count;
         if (used > budget || together < 0 || (nesting == 0 && used > 0))
         {
             // Its text is the caller's, who knows the limits.
-            return new Fault(LoomErrorCode.TooManyOperations, "");
+            return new RequestError(LoomErrorCode.TooManyOperations, "");
         }
 
         foreach (Compare compare in transaction.Compares)
         {
-            if (CheckKey(compare.Range.Start) is { } fault)
+            if (CheckKey(compare.Range.Start) is { } error)
             {
-                return fault;
+                return error;
             }
         }
 
@@ -136,11 +137,16 @@ internal static class RequestChecks
             ?? CheckBranch(transaction.Failure, budget - used, nesting, ref together);
     }
 
-    private static Fault? CheckBranch(IReadOnlyList<Operation> operations, int budget, int nesting, ref int together)
+    private static RequestError? CheckBranch(
+        IReadOnlyList<Operation> operations,
+        int budget,
+        int nesting,
+        ref int together
+    )
     {
         foreach (Operation operation in operations)
         {
-            Fault? fault = operation switch
+            RequestError? error = operation switch
             {
                 PutOperation put => Check(put),
                 DeleteOperation delete => Check(delete),
@@ -148,9 +154,9 @@ internal static class RequestChecks
                 NestedOperation nested => CheckOperations(nested.Transaction, budget, nesting - 1, ref together),
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),
             };
-            if (fault is not null)
+            if (error is not null)
             {
-                return fault;
+                return error;
             }
         }
 

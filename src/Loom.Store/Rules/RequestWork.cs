@@ -35,7 +35,7 @@ internal ref struct RequestWork(ReadView state)
         command switch
         {
             TransactionCommand transaction => new RequestWork(state).Add(transaction.Transaction),
-            DeleteCommand delete => !delete.Delete.PreviousPairs || new RequestWork(state).Add(delete.Delete),
+            DeleteCommand delete => !delete.Delete.PreviousValues || new RequestWork(state).Add(delete.Delete),
 
             // These look at no more than they name.
             PutCommand
@@ -74,7 +74,7 @@ internal ref struct RequestWork(ReadView state)
         {
             bool isWithin = operation switch
             {
-                PutOperation put => !(put.PreviousPair || put.IgnoreValue || put.IgnoreLease)
+                PutOperation put => !(put.PreviousValue || put.IgnoreValue || put.IgnoreLease)
                     || Add(KeyRange.Single(put.Key), state, true, 0),
                 DeleteOperation delete => Add(delete),
                 RangeOperation range => Add(range.Query),
@@ -92,13 +92,13 @@ internal ref struct RequestWork(ReadView state)
 
     private bool Add(DeleteOperation delete)
     {
-        if (delete.Range.IsSingle && !delete.PreviousPairs)
+        if (delete.Range.IsSingle && !delete.PreviousValues)
         {
             return true;
         }
 
         long before = keys;
-        _ = Add(delete.Range, state, delete.PreviousPairs, 0);
+        _ = Add(delete.Range, state, delete.PreviousValues, 0);
         largestDelete = Math.Max(largestDelete, keys - before);
         return IsWithin;
     }
@@ -189,7 +189,7 @@ internal ref struct RequestWork(ReadView state)
     /// </summary>
     private struct Weigher(long bytes, long limit, bool isKeysOnly) : IKeyVisitor
     {
-        private const int PageKeys = 16;
+        private const int DashboardKeys = 16;
 
         public long Bytes { get; private set; } = bytes;
 
@@ -213,7 +213,7 @@ internal ref struct RequestWork(ReadView state)
                 return false;
             }
 
-            if (Unknown?.Count == PageKeys)
+            if (Unknown?.Count == DashboardKeys)
             {
                 Next = [.. key, 0];
                 return false;

@@ -113,7 +113,7 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
         return all.Keys;
     }
 
-    /// <summary>An entry's answers are bounded by its budget, which is the same on every member.</summary>
+    /// <summary>An entry's responses are bounded by its budget, which is the same on every member.</summary>
     public void Hold(long bytes) { }
 
     public void Hold(KeyRange range, long revision, long limit, long bytesOfEach) { }

@@ -6,7 +6,7 @@ namespace Loom.Store.Rules;
 /// <summary>
 /// Decides what a committed command changes: a pure function of (state, command) (T4). It stages into the view's batch
 /// and never touches the store;
-/// a refusal is an answer that leaves the batch empty (D8). Whether an answer is wanted must not influence the batch or
+/// a refusal is a response that leaves the batch empty (D8). Whether a response is wanted must not influence the batch or
 /// the outcome.
 /// </summary>
 internal static class StoreMachine
@@ -15,9 +15,9 @@ internal static class StoreMachine
     {
         // Proposers checked the same before; here it protects the state from a proposer that did not (another version,
         // another client).
-        LoomErrorCode refusal = RequestChecks.Check(command) is { } fault
-            ? fault.Code
-            : Authorisation.Check(command, state.Auth, state.Leases);
+        LoomErrorCode refusal = RequestChecks.Check(command) is { } error
+            ? error.Code
+            : Authorization.Check(command, state.Auth, state.Leases);
         refusal = refusal != 0 ? refusal : AlarmRule.Stops(state.Alarms, command);
         Decision decision =
             refusal != 0

@@ -157,12 +157,12 @@ internal static class TransactionRule
             switch (operation)
             {
                 case PutOperation put:
-                    if (!PutRule.TryStage(put, writes!, wantsResult, out PutResult? answer))
+                    if (!PutRule.TryStage(put, writes!, wantsResult, out PutResult? response))
                     {
                         return false;
                     }
 
-                    result = answer;
+                    result = response;
                     break;
                 case DeleteOperation delete:
                     DeleteRule.Stage(delete, writes!, wantsResult, out DeleteResult? deleted);

@@ -65,11 +65,11 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         {
             intake.Take(chunk);
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
             // A part of the chunk may be in.
             failed = true;
-            throw SnapshotFaults.Translate(fault);
+            throw SnapshotErrors.Translate(exception);
         }
     }
 

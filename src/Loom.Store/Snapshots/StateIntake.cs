@@ -108,9 +108,9 @@ internal sealed class StateIntake(StateHeader header, IStateSink sink)
                 ? throw StateChunkCodec.Damaged($"record {record.At.Main}.{record.At.Sub} has an empty key")
                 : key;
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
-            throw StateChunkCodec.Damaged(fault.Message);
+            throw StateChunkCodec.Damaged(exception.Message);
         }
     }
 

@@ -59,10 +59,10 @@ internal sealed class StateSnapshot : IStateSnapshot
         {
             cursor = Take(cursor, maxBytes - StateChunkCodec.EmptyBytes(after));
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
             ThrowIfEnded();
-            throw SnapshotFaults.Translate(fault);
+            throw SnapshotErrors.Translate(exception);
         }
 
         // Trimming begins only after it was ended: what was read before that is whole.

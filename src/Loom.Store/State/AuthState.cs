@@ -30,7 +30,7 @@ internal sealed class AuthState
     public bool IsEnabled { get; }
 
     /// <summary>
-    /// Counts changes. A caller's command names the one at which it was judged; at another one it is judged again.
+    /// Counts changes. A caller's command names the one at which it was checked; at another one it is checked again.
     /// </summary>
     public long Revision { get; }
 

@@ -6,7 +6,7 @@ namespace Loom.Store.State;
 /// <summary>
 /// The tokens that this member knows: each member's own table, filled by what it applies, and no part of the replicated
 /// state. A token ends when it was not used for its time to live. A use on another member counts as well: that member
-/// names the token in the log (<see cref="Maintenance.TokenDuty"/>). A member that restarts, or takes another's state,
+/// names the token in the log (<see cref="Maintenance.TokenTask"/>). A member that restarts, or takes another's state,
 /// forgets the tokens that the log does not name again; their owners then show the password again. Any thread.
 /// </summary>
 /// <remarks>
@@ -169,8 +169,8 @@ internal sealed class AuthTokens
 
     /// <summary>
     /// Tokens that were used here, and that the log has not named for this long: other members may not know of the use.
-    /// Each is in the answer again until the log names it. Those that do not stand any more are left out: no member
-    /// takes them, so they would be in every answer, before all others.
+    /// Each is in the response again until the log names it. Those that do not stand any more are left out: no member
+    /// takes them, so they would be in every response, before all others.
     /// </summary>
     public List<TokenUse> Unnamed(AuthState auth, long now, long milliseconds, int most)
     {

@@ -120,9 +120,9 @@ internal sealed class IndexRebuild : IRecordRebuild
         {
             Leases = LeaseTable.Load(leases, attached);
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            throw Damaged(fault.Message.TrimEnd('.'));
+            throw Damaged(exception.Message.TrimEnd('.'));
         }
     }
 

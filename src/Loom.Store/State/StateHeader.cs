@@ -6,7 +6,7 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.State;
 
 /// <summary>
-/// What a state says of itself before its records: enough to judge whether all of them came. Little-endian:
+/// What a state says of itself before its records: enough to check whether all of them came. Little-endian:
 /// <code>
 ///    0 u32 magic "LMSH" | 4 u16 format = 1 | 6 u16 zero | 8 u32 CRC-32C of all other bytes
 /// 12 i64 live keys | 20 i64 records | 28 i64 bytes of records | 36 u128 content hash | 52 what is not a record

@@ -24,7 +24,7 @@ internal sealed class FasterRecordStore : IRecordStore
     public const string FileName = "hlog.log";
 
     private readonly int closeMilliseconds;
-    private readonly RecordFaults faults;
+    private readonly RecordErrors errors;
     private readonly RecordDevice device;
     private readonly FasterKV<StoredKey, SpanByte> store;
     private readonly RecordWriter writer;
@@ -40,14 +40,14 @@ internal sealed class FasterRecordStore : IRecordStore
     private FasterRecordStore(
         string directory,
         RecordStoreOptions options,
-        Action<Exception>? onFault,
+        Action<Exception>? onError,
         CheckpointTarget? target,
         CheckpointFile? from
     )
     {
         closeMilliseconds = options.CloseMilliseconds;
-        faults = new(onFault);
-        device = new(Path.Combine(directory, FileName), options, faults);
+        errors = new(onError);
+        device = new(Path.Combine(directory, FileName), options, errors);
         FasterCommits commits = new();
         store = new(
             new FasterKVSettings<StoredKey, SpanByte>
@@ -79,22 +79,22 @@ internal sealed class FasterRecordStore : IRecordStore
         }
 
         device.Reserve.BeginAt(store.Log.TailAddress);
-        writer = new(store, faults);
-        readers = new(store, device, faults, gate);
-        writerReader = new(store, device, faults, null);
+        writer = new(store, errors);
+        readers = new(store, device, errors, gate);
+        writerReader = new(store, device, errors, null);
         if (target is not null)
         {
-            checkpoints = new(store, device, commits, faults, gate, target, options.FenceMilliseconds)
+            checkpoints = new(store, device, commits, errors, gate, target, options.FenceMilliseconds)
             {
                 DurableEnd = from is null ? 0 : store.Log.TailAddress,
             };
-            reclaim = new(store, device, checkpoints, faults, writer.AppendAgain, (bytes, largest) =>
+            reclaim = new(store, device, checkpoints, errors, writer.AppendAgain, (bytes, largest) =>
                 TryReserve(bytes, largest, out _)
             );
         }
 
-        reads = new(device.FileName, faults, readers);
-        WriterReads = new VerifiedReads(device.FileName, faults, readers, writerReader);
+        reads = new(device.FileName, errors, readers);
+        WriterReads = new VerifiedReads(device.FileName, errors, readers, writerReader);
     }
 
     /// <inheritdoc/>
@@ -125,13 +125,13 @@ internal sealed class FasterRecordStore : IRecordStore
     internal long BeginAddress => store.Log.BeginAddress;
 
     /// <summary>
-    /// Empties the directory and opens a store in it. <paramref name="onFault"/> is called once, from any thread, when
+    /// Empties the directory and opens a store in it. <paramref name="onError"/> is called once, from any thread, when
     /// the store fails for good. Without a target it takes no checkpoints.
     /// </summary>
     public static FasterRecordStore Open(
         string directory,
         RecordStoreOptions? options = null,
-        Action<Exception>? onFault = null,
+        Action<Exception>? onError = null,
         CheckpointTarget? target = null
     )
     {
@@ -146,7 +146,7 @@ internal sealed class FasterRecordStore : IRecordStore
 
         Posix.CreatePrivateDirectory(directory);
         KeptSpace.Empty(Path.Combine(directory, FileName), options.SegmentBytes);
-        return new(directory, options, onFault, target, null);
+        return new(directory, options, onError, target, null);
     }
 
     /// <summary>
@@ -158,7 +158,7 @@ internal sealed class FasterRecordStore : IRecordStore
     public static FasterRecordStore Recover(
         string directory,
         RecordStoreOptions options,
-        Action<Exception>? onFault,
+        Action<Exception>? onError,
         CheckpointTarget target,
         CheckpointFile from,
         string fromPath,
@@ -178,7 +178,7 @@ internal sealed class FasterRecordStore : IRecordStore
         string path = Path.Combine(directory, FileName);
         new RecordLogScan(path, from.PageBytes, from.SegmentBytes, LogExtent.Of(fromPath, from.Log)).Run(rebuild);
         rebuild.Finish();
-        return new(directory, same, onFault, target, from);
+        return new(directory, same, onError, target, from);
     }
 
     private void Recover(FasterCommits commits, CheckpointFile from)
@@ -194,14 +194,14 @@ internal sealed class FasterRecordStore : IRecordStore
         {
             store.Recover(Guid.Empty, commits.Offer(from.Log));
         }
-        catch (FasterException) when (faults.Any)
+        catch (FasterException) when (errors.Any)
         {
-            // What the device met says more than what FASTER made of it: whether it is damage is judged by that.
-            faults.ThrowIfAny();
+            // What the device met says more than what FASTER made of it: whether it is damage is checked by that.
+            errors.ThrowIfAny();
         }
 
         device.Visible = (0, long.MaxValue);
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         if (store.Log.TailAddress != extent.End || store.Log.BeginAddress != extent.Begin)
         {
             throw new CheckpointDamagedException(
@@ -216,7 +216,7 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <remarks>Pages are written whole, and the end of one that the next record did not fit into is lost.</remarks>
     public bool TryReserve(long bytes, long largest, out string? obstacle)
     {
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         largest = Math.Min(largest, MaxRecordBytes + RecordOverheadBytes);
         long pages = 1 + (bytes / (device.PageBytes - largest));
         return device.Reserve.TryAllocate(store.Log.TailAddress + bytes + (pages * largest), out obstacle);
@@ -240,7 +240,7 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <inheritdoc/>
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed)
     {
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         return checkpoints is not null && checkpoints.Begin(writer.Session, state, completed);
     }
 
@@ -292,7 +292,7 @@ internal sealed class FasterRecordStore : IRecordStore
             return !writing;
         }
 
-        faults.Close();
+        errors.Close();
         closed = true;
         long until = Environment.TickCount64 + closeMilliseconds;
         bool read = readers.Close(until);
@@ -312,7 +312,7 @@ internal sealed class FasterRecordStore : IRecordStore
             return true;
         }
 
-        if (!faults.Any)
+        if (!errors.Any)
         {
             writerReader.Dispose();
         }

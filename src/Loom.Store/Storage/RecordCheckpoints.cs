@@ -32,7 +32,7 @@ internal sealed class RecordCheckpoints
     private readonly FasterKV<StoredKey, SpanByte> store;
     private readonly RecordDevice device;
     private readonly FasterCommits commits;
-    private readonly RecordFaults faults;
+    private readonly RecordErrors errors;
     private readonly ReaderGate gate;
     private readonly CheckpointTarget target;
     private readonly int fenceMilliseconds;
@@ -45,7 +45,7 @@ internal sealed class RecordCheckpoints
     /// <param name="store">Recovered, if it is to be.</param>
     /// <param name="device">Its log.</param>
     /// <param name="commits">What it commits to.</param>
-    /// <param name="faults">The store's.</param>
+    /// <param name="errors">The store's.</param>
     /// <param name="gate">Of its readers.</param>
     /// <param name="target">Where the checkpoint files go.</param>
     /// <param name="fenceMilliseconds">How long FASTER may take to begin one.</param>
@@ -53,7 +53,7 @@ internal sealed class RecordCheckpoints
         FasterKV<StoredKey, SpanByte> store,
         RecordDevice device,
         FasterCommits commits,
-        RecordFaults faults,
+        RecordErrors errors,
         ReaderGate gate,
         CheckpointTarget target,
         int fenceMilliseconds
@@ -63,10 +63,10 @@ internal sealed class RecordCheckpoints
         this.store = store;
         this.device = device;
         this.commits = commits;
-        this.faults = faults;
+        this.errors = errors;
         this.gate = gate;
         this.target = target;
-        thread = new("loom-records-checkpoint", 1, faults);
+        thread = new("loom-records-checkpoint", 1, errors);
         session = store.For(new RecordFunctions()).NewSession<RecordFunctions>();
     }
 
@@ -100,7 +100,7 @@ internal sealed class RecordCheckpoints
         {
             if (!store.TryInitiateHybridLogCheckpoint(out token, CheckpointType.FoldOver))
             {
-                throw Fault(
+                throw Error(
                     new InvalidOperationException("FASTER refuses to begin a checkpoint while none is under way")
                 );
             }
@@ -144,7 +144,7 @@ internal sealed class RecordCheckpoints
             return false;
         }
 
-        if (!faults.Any)
+        if (!errors.Any)
         {
             session.Dispose();
         }
@@ -170,7 +170,7 @@ internal sealed class RecordCheckpoints
             last = now;
             if (waited > fenceMilliseconds)
             {
-                throw Fault(new TimeoutException($"FASTER did not begin a checkpoint in {fenceMilliseconds} ms"));
+                throw Error(new TimeoutException($"FASTER did not begin a checkpoint in {fenceMilliseconds} ms"));
             }
 
             Thread.Yield();
@@ -190,7 +190,7 @@ internal sealed class RecordCheckpoints
             device.Files.Flush();
 
             // Whatever a write reported to FASTER, only now it is known that all of them reached the disk.
-            faults.ThrowIfAny();
+            errors.ThrowIfAny();
             target.Write(state(), log, device);
             DurableEnd = LogExtent.Of(device.FileName, log).End;
         }
@@ -209,7 +209,7 @@ internal sealed class RecordCheckpoints
 #pragma warning restore CA1031
         {
             failure = e;
-            faults.Report(e);
+            errors.Report(e);
         }
 
         Volatile.Write(ref underWay, 0);
@@ -226,19 +226,19 @@ internal sealed class RecordCheckpoints
         while (store.SystemState is var state && !(state.Version > version && state.Phase == Phase.REST))
         {
             session.Refresh();
-            faults.ThrowIfAny();
+            errors.ThrowIfAny();
             if (closed)
             {
-                throw Faults.Closed();
+                throw NodeErrors.Closed();
             }
 
             Thread.Sleep(1);
         }
     }
 
-    private Exception Fault(Exception fault)
+    private Exception Error(Exception exception)
     {
-        faults.Report(fault);
-        return fault;
+        errors.Report(exception);
+        return exception;
     }
 }

@@ -9,7 +9,7 @@ namespace Loom.Store.Storage;
 /// completes on the thread pool, where callers that wait for a completion may have taken every thread.
 /// </summary>
 /// <remarks>
-/// A failed or short write is reported to <see cref="RecordFaults"/> and then, to FASTER, as done, so that the callers
+/// A failed or short write is reported to <see cref="RecordErrors"/> and then, to FASTER, as done, so that the callers
 /// in there return.
 /// It is safe because from the report on the store neither serves nor accepts anything.
 /// Writes are not flushed one by one: a checkpoint flushes the files before it names them
@@ -26,23 +26,23 @@ internal sealed class RecordDevice : StorageDeviceBase
     [ThreadStatic]
     private static ReadFlight? flight;
 
-    private readonly RecordFaults faults;
+    private readonly RecordErrors errors;
     private readonly RecordThreads readers;
     private readonly RecordThreads writer;
     private long readsEnded;
     private volatile bool closing;
     private volatile bool stopping;
 
-    public RecordDevice(string path, RecordStoreOptions options, RecordFaults faults)
+    public RecordDevice(string path, RecordStoreOptions options, RecordErrors errors)
         : base(path, Sector, -1)
     {
         PageBytes = (int)options.PageBytes;
         SegmentBytes = (int)options.SegmentBytes;
-        Files = new RecordFiles(path, SegmentBytes, faults);
+        Files = new RecordFiles(path, SegmentBytes, errors);
         Reserve = new RecordReserve(path, Files, options);
-        this.faults = faults;
-        readers = new("loom-records-read", 16, faults);
-        writer = new("loom-records-write", 1, faults);
+        this.errors = errors;
+        readers = new("loom-records-read", 16, errors);
+        writer = new("loom-records-write", 1, errors);
     }
 
     /// <summary>Of the reader that issues reads on this thread.</summary>
@@ -102,7 +102,7 @@ internal sealed class RecordDevice : StorageDeviceBase
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                faults.Report(
+                errors.Report(
                     new IOException(
                         $"write {FileName}.{segmentId} @{destinationAddress} +{numBytesToWrite}: {e.Message}",
                         e
@@ -150,7 +150,7 @@ internal sealed class RecordDevice : StorageDeviceBase
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                faults.Report(
+                errors.Report(
                     new IOException($"read {FileName}.{segmentId} @{sourceAddress} +{readLength}: {e.Message}", e)
                 );
                 error = 5;

@@ -19,18 +19,18 @@ internal sealed class RecordDirectory : IRecordDirectory
 
     private readonly string path;
     private readonly RecordStoreOptions options;
-    private readonly Action<Exception>? onFault;
+    private readonly Action<Exception>? onError;
     private readonly ILogger log;
     private readonly GivenUpRecords givenUp;
     private StateOrigin whose;
     private FasterRecordStore? current;
     private long generation;
 
-    public RecordDirectory(string path, RecordStoreOptions options, Action<Exception>? onFault, ILogger log)
+    public RecordDirectory(string path, RecordStoreOptions options, Action<Exception>? onError, ILogger log)
     {
         this.path = path;
         this.options = options;
-        this.onFault = onFault;
+        this.onError = onError;
         this.log = log;
         Files = new(path);
         Generations = new(path);
@@ -125,7 +125,7 @@ internal sealed class RecordDirectory : IRecordDirectory
         return new RecordInstallation(
             this,
             next,
-            FasterRecordStore.Open(Generations.PathOf(next), options, onFault, target),
+            FasterRecordStore.Open(Generations.PathOf(next), options, onError, target),
             target
         );
     }
@@ -175,7 +175,7 @@ internal sealed class RecordDirectory : IRecordDirectory
             return FasterRecordStore.Recover(
                 Generations.PathOf(from.Generation),
                 options,
-                onFault,
+                onError,
                 target,
                 from,
                 Files.PathOf(opened.Name),
@@ -234,7 +234,7 @@ internal sealed class RecordDirectory : IRecordDirectory
         current = FasterRecordStore.Open(
             Generations.PathOf(generation),
             options,
-            onFault,
+            onError,
             new CheckpointTarget(Files, whose.ClusterId, whose.Member, generation)
         );
         Posix.FlushDirectory(path);

@@ -10,8 +10,8 @@ namespace Loom.Store.Storage;
 /// </summary>
 /// <param name="path">Without the number.</param>
 /// <param name="segmentBytes">Of each file.</param>
-/// <param name="faults">The store's.</param>
-internal sealed class RecordFiles(string path, int segmentBytes, RecordFaults faults)
+/// <param name="errors">The store's.</param>
+internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors errors)
 {
     // Beyond so many files that are not flushed the writer flushes the oldest. Only an installation gets there: a
     // gigabyte that is flushed at its end holds up every log on the same disk.
@@ -162,7 +162,7 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordFaults fa
         }
         catch (IOException e)
         {
-            faults.Report(e);
+            errors.Report(e);
             return;
         }
         finally

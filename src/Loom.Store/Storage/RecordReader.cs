@@ -25,12 +25,12 @@ internal sealed class RecordReader : IDisposable
 
     // Watchdog of N3: nothing ends for this long = the disk does not answer, and the replica ends itself. In waits of a
     // second: time in which the process was stopped counts for one.
-    private const int PatienceSeconds = 10;
+    private const int TimeoutSeconds = 10;
 
     // While other reads end the disk is slow or busy, not hanging.
-    private const int BusyPatienceSeconds = 60;
+    private const int BusyTimeoutSeconds = 60;
 
-    private readonly RecordFaults faults;
+    private readonly RecordErrors errors;
     private readonly RecordDevice device;
     private readonly ReaderGate? gate;
     private readonly RecordFunctions functions = new();
@@ -41,11 +41,11 @@ internal sealed class RecordReader : IDisposable
 
     /// <param name="store">Where the records are.</param>
     /// <param name="device">Its log.</param>
-    /// <param name="faults">The store's.</param>
+    /// <param name="errors">The store's.</param>
     /// <param name="gate">Null: the applier's own, which begins the checkpoints.</param>
-    public RecordReader(FasterKV<StoredKey, SpanByte> store, RecordDevice device, RecordFaults faults, ReaderGate? gate)
+    public RecordReader(FasterKV<StoredKey, SpanByte> store, RecordDevice device, RecordErrors errors, ReaderGate? gate)
     {
-        this.faults = faults;
+        this.errors = errors;
         this.device = device;
         this.gate = gate;
         session = store.For(functions).NewSession<RecordFunctions>();
@@ -194,10 +194,10 @@ internal sealed class RecordReader : IDisposable
         // A read needs two rounds, and one more per key that shares its hash. More than that means a damaged record.
         for (int rounds = 0; functions.Completed < pending; rounds++)
         {
-            faults.ThrowIfAny();
+            errors.ThrowIfAny();
             if (!Arrives() || rounds > 64 + (16 * pending))
             {
-                faults.Report(new IOException($"a read of {pending} records did not end"));
+                errors.Report(new IOException($"a read of {pending} records did not end"));
                 continue;
             }
 
@@ -222,10 +222,10 @@ internal sealed class RecordReader : IDisposable
         long ended = device.ReadsEnded;
         for (int waited = 0, silent = 0; !flight.Arrived.Wait(1000); waited++)
         {
-            faults.ThrowIfAny();
+            errors.ThrowIfAny();
             silent = device.ReadsEnded == ended ? silent + 1 : 0;
             ended = device.ReadsEnded;
-            if (silent >= PatienceSeconds || waited >= BusyPatienceSeconds)
+            if (silent >= TimeoutSeconds || waited >= BusyTimeoutSeconds)
             {
                 return false;
             }

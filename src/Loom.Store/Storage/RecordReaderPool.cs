@@ -11,7 +11,7 @@ namespace Loom.Store.Storage;
 internal sealed class RecordReaderPool(
     FasterKV<StoredKey, SpanByte> store,
     RecordDevice device,
-    RecordFaults faults,
+    RecordErrors errors,
     ReaderGate gate
 )
 {
@@ -72,7 +72,7 @@ internal sealed class RecordReaderPool(
                 if (Interlocked.Exchange(ref free[i], null) is { } reader)
                 {
                     left--;
-                    if (!faults.Any)
+                    if (!errors.Any)
                     {
                         // A session with reads that never end cannot be disposed of; it holds nothing but memory.
                         reader.Dispose();
@@ -98,7 +98,7 @@ internal sealed class RecordReaderPool(
     {
         if (closed)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class RecordReaderPool(
                 // nearest places are empty.
                 if (i == 3 && Volatile.Read(ref created) < Limit && Interlocked.Increment(ref created) <= Limit)
                 {
-                    return new(store, device, faults, gate);
+                    return new(store, device, errors, gate);
                 }
             }
         }

@@ -63,7 +63,7 @@ internal sealed class RecordReclaim
         FasterKV<StoredKey, SpanByte> store,
         RecordDevice device,
         RecordCheckpoints checkpoints,
-        RecordFaults faults,
+        RecordErrors errors,
         RecordAppender append,
         Func<long, long, bool> reserve
     )
@@ -73,7 +73,7 @@ internal sealed class RecordReclaim
         this.checkpoints = checkpoints;
         this.append = append;
         this.reserve = reserve;
-        thread = new("loom-records-reclaim", 1, faults);
+        thread = new("loom-records-reclaim", 1, errors);
         checkpoints.Ended = Consider;
     }
 

@@ -5,7 +5,7 @@ namespace Loom.Store.Storage;
 /// thread.
 /// The queue is bounded by its users: 64 readers with 64 reads each, and the pages that fit into the log's memory.
 /// </summary>
-internal sealed class RecordThreads(string name, int limit, RecordFaults faults)
+internal sealed class RecordThreads(string name, int limit, RecordErrors errors)
 {
     private const int StackBytes = 512 * 1024;
 
@@ -84,7 +84,7 @@ internal sealed class RecordThreads(string name, int limit, RecordFaults faults)
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                faults.Report(e);
+                errors.Report(e);
             }
         }
     }

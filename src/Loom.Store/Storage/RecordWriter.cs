@@ -10,14 +10,14 @@ namespace Loom.Store.Storage;
 /// </summary>
 internal sealed class RecordWriter : IDisposable
 {
-    private readonly RecordFaults faults;
+    private readonly RecordErrors errors;
     private readonly RecordFunctions functions = new();
     private byte[] buffer = new byte[4096];
     private long lastIndex;
 
-    public RecordWriter(FasterKV<StoredKey, SpanByte> store, RecordFaults faults)
+    public RecordWriter(FasterKV<StoredKey, SpanByte> store, RecordErrors errors)
     {
-        this.faults = faults;
+        this.errors = errors;
         Session = store.For(functions).NewSession<RecordFunctions>();
     }
 
@@ -45,7 +45,7 @@ internal sealed class RecordWriter : IDisposable
 
     private unsafe void AppendWhole(RecordKey key, ReadOnlySpan<byte> record)
     {
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         int length = RecordFunctions.ChecksumBytes + record.Length;
         if (buffer.Length < length)
         {
@@ -72,6 +72,6 @@ internal sealed class RecordWriter : IDisposable
         }
 
         // Upsert may have given a page away whose write failed.
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
     }
 }

@@ -4,7 +4,7 @@ namespace Loom.Store.Storage;
 
 /// <summary>Reads whole records: compares each with its checksum, and joins those that are stored in pieces.</summary>
 /// <param name="path">Of the record files, for errors.</param>
-/// <param name="faults">The store's.</param>
+/// <param name="errors">The store's.</param>
 /// <param name="readers">Gives a reader for each call.</param>
 /// <param name="own">
 /// The applier's own reader; null: one of the pool is used. All of the pool may be taken, by reads of a slow disk too,
@@ -12,7 +12,7 @@ namespace Loom.Store.Storage;
 /// </param>
 internal sealed class VerifiedReads(
     string path,
-    RecordFaults faults,
+    RecordErrors errors,
     RecordReaderPool readers,
     RecordReader? own = null
 ) : IRecordReads
@@ -28,14 +28,14 @@ internal sealed class VerifiedReads(
         try
         {
             found = reader.Read(key, buffer);
-            LookAgainIfMissed(reader, key, ref found);
+            TickAgainIfMissed(reader, key, ref found);
         }
         finally
         {
             Return(reader);
         }
 
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         Complete(key, ref found);
         record = found.Record;
         return found.Found;
@@ -66,7 +66,7 @@ internal sealed class VerifiedReads(
             reader.Clear(keys.Length);
             for (int i = 0; i < keys.Length; i++)
             {
-                LookAgainIfMissed(reader, keys[i], ref results[i]);
+                TickAgainIfMissed(reader, keys[i], ref results[i]);
             }
         }
         finally
@@ -74,7 +74,7 @@ internal sealed class VerifiedReads(
             Return(reader);
         }
 
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         for (int i = 0; i < keys.Length; i++)
         {
             Complete(keys[i], ref results[i]);
@@ -83,7 +83,7 @@ internal sealed class VerifiedReads(
 
     private RecordReader Rent()
     {
-        faults.ThrowIfAny();
+        errors.ThrowIfAny();
         return own ?? readers.Rent();
     }
 
@@ -96,7 +96,7 @@ internal sealed class VerifiedReads(
     }
 
     /// <summary>FASTER may miss a record whose page is just being given away or compacted; a second look finds it.</summary>
-    private static void LookAgainIfMissed(RecordReader reader, RecordKey key, ref FoundRecord found)
+    private static void TickAgainIfMissed(RecordReader reader, RecordKey key, ref FoundRecord found)
     {
         if (!found.Found)
         {

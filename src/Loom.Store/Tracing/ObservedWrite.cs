@@ -38,9 +38,9 @@ internal sealed class ObservedWrite
 /// <summary>What a member has said of a write.</summary>
 /// <param name="Member">Who was asked.</param>
 /// <param name="Facts">Null: it never answered.</param>
-/// <param name="Problem">Why it did not answer the last question; null: it did.</param>
-internal sealed record MemberPart(Member Member, EntryFacts? Facts, string? Problem)
+/// <param name="Problem">Why it did not answer the last request; null: it did.</param>
+internal sealed record MemberPart(Member Member, EntryReport? Facts, string? Problem)
 {
-    /// <summary>How many questions in a row it did not answer.</summary>
+    /// <summary>How many requests in a row it did not answer.</summary>
     public int Misses { get; init; }
 }

@@ -1,6 +1,6 @@
 namespace Loom.Store;
 
-/// <summary>The answer of <see cref="ILoomDiagnostics.SlowestWritesAsync"/>.</summary>
+/// <summary>The response of <see cref="ILoomDiagnostics.SlowestWritesAsync"/>.</summary>
 /// <param name="Writes">The slowest first.</param>
 /// <param name="Problems">A sentence for each member that did not answer. Its writes are missing.</param>
 public sealed record SlowWrites(IReadOnlyList<WriteReport> Writes, IReadOnlyList<string> Problems)

@@ -17,31 +17,31 @@ internal sealed class WriteObserver : IDisposable
     private readonly RaftNode node;
     private readonly string name;
     private readonly SlowList slow = new();
-    private readonly FactCollector collector;
+    private readonly EntryReportCollector collector;
 
     public WriteObserver(RaftNode node, string name, ILogger log)
     {
         this.node = node;
         this.name = name;
-        collector = new FactCollector(node, log);
-        Slowest = new SlowestQuestions(node.Questions, slow);
+        collector = new EntryReportCollector(node, log);
+        Slowest = new SlowestWritesRpc(node.Rpc, slow);
     }
 
     public Recordings Recordings { get; } = new();
 
-    public SlowestQuestions Slowest { get; }
+    public SlowestWritesRpc Slowest { get; }
 
     /// <summary>The write is applied here. The state may have refused it: it took its time all the same.</summary>
-    public void Written(Command command, int bytes, in ProposalResult answer, Activity? span)
+    public void Written(Command command, int bytes, in ProposalResult response, Activity? span)
     {
-        ProposalTimes times = answer.Times;
+        ProposalTimes times = response.Times;
         Recordings.Recording? recording = Recordings.Current;
         if (recording is null && span is not { Recorded: true } && !slow.MayTake(times))
         {
             return;
         }
 
-        long index = times.Term == 0 ? 0 : answer.Index;
+        long index = times.Term == 0 ? 0 : response.Index;
         ObservedWrite write = new()
         {
             Known = Describe(command, bytes, times, span) with { Index = index, Term = times.Term },
@@ -67,7 +67,7 @@ internal sealed class WriteObserver : IDisposable
         }
     }
 
-    /// <summary>The caller got an error instead of an answer. Such writes are often the slowest.</summary>
+    /// <summary>The caller got an error instead of a response. Such writes are often the slowest.</summary>
     public void Failed(Command command, int bytes, RaftException error, Activity? span)
     {
         long now = MonotonicClock.Nanoseconds;

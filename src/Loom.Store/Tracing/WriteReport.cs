@@ -29,7 +29,7 @@ public sealed record WriteReport
     /// <summary>From its proposal until <see cref="Member"/> had applied it, or until it failed.</summary>
     public TimeSpan Duration { get; init; }
 
-    /// <summary>Why the caller got no answer from the cluster. Null: it got one.</summary>
+    /// <summary>Why the caller got no response from the cluster. Null: it got one.</summary>
     public string? Failure { get; init; }
 
     /// <summary>The index of its entry in the log. 0: it failed, or a snapshot brought its outcome.</summary>

@@ -34,7 +34,7 @@ internal static class WriteSpans
             }
 
             _ = span.SetTag(Datacenter, datacenter.Key);
-            Judge(span, first);
+            SetStatus(span, first);
             foreach (MemberWrite member in datacenter)
             {
                 EmitMember(span.Context, report, member, BeginOf(member) ?? from);
@@ -84,14 +84,14 @@ internal static class WriteSpans
             .SetTag("loom.leader", member.Name == report.Leader)
             .SetTag("loom.network.ms", member.Network?.TotalMilliseconds)
             .SetTag("loom.disk.ms", member.Disk?.TotalMilliseconds);
-        Judge(span, member);
+        SetStatus(span, member);
         if (member is { DurableAfter: { } durable, Disk: { } disk })
         {
             Start(span.Context, "loom.disk", report, durable - disk, durable)?.Dispose();
         }
     }
 
-    private static void Judge(Activity span, MemberWrite member)
+    private static void SetStatus(Activity span, MemberWrite member)
     {
         _ = span.SetTag("loom.durable", member.IsDurable);
         if (!member.IsDurable)

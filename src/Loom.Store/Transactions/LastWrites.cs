@@ -40,7 +40,7 @@ internal static class LastWrites
     }
 
     private static bool Reads(Operation operation) =>
-        operation is RangeOperation or PutOperation { PreviousPair: true } or DeleteOperation { PreviousPairs: true };
+        operation is RangeOperation or PutOperation { PreviousValue: true } or DeleteOperation { PreviousValues: true };
 
     private static (Operation Earlier, Operation Later) Resolve(Operation earlier, Operation later) =>
         (earlier, later) switch

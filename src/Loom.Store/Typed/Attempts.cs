@@ -6,15 +6,15 @@ namespace Loom.Store.Typed;
 /// The attempts of one call that reads, decides and writes under a condition. The caller makes another attempt only
 /// when the store has said that the last one changed nothing. An unknown outcome is an exception, and ends the call.
 /// </summary>
-internal sealed class Attempts(ILoomStore store, TimeSpan patience, CancellationToken ct) : IDisposable
+internal sealed class Attempts(ILoomStore store, TimeSpan timeout, CancellationToken ct) : IDisposable
 {
-    public static readonly TimeSpan DefaultPatience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     private const int LossesWithoutPause = 2;
     private const int LongestPauseMilliseconds = 50;
 
     private readonly long began = Stopwatch.GetTimestamp();
-    private readonly KeyTurns turns = TurnsOf(store);
+    private readonly KeyedLock turns = TurnsOf(store);
     private readonly List<string> held = [];
     private int losses;
 
@@ -24,7 +24,7 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     /// <summary>The time for further attempts is over.</summary>
     public bool IsSpent => Left == TimeSpan.Zero;
 
-    private TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (patience - Stopwatch.GetElapsedTime(began)).Ticks));
+    private TimeSpan Left => TimeSpan.FromTicks(Math.Max(0, (timeout - Stopwatch.GetElapsedTime(began)).Ticks));
 
     /// <summary>Takes the turn of a key until this is disposed. True: the call had to wait.</summary>
     public async ValueTask<bool> QueueAsync(string key)
@@ -68,14 +68,14 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     }
 
     /// <summary>Another writer came first. Returns when the next attempt may begin.</summary>
-    /// <exception cref="LoomException">Conflict: the patience has run out.</exception>
+    /// <exception cref="LoomException">Conflict: the timeout has run out.</exception>
     public async ValueTask LoseAsync(string key)
     {
-        // The answer came when this replica had applied the attempt, so it has the winner's write, too.
+        // The response came when this replica had applied the attempt, so it has the winner's write, too.
         losses++;
         if (IsSpent && losses > LossesWithoutPause)
         {
-            throw TypedFaults.Conflict(key, losses);
+            throw TypedErrors.Conflict(key, losses);
         }
 
         if (losses > LossesWithoutPause)
@@ -93,9 +93,9 @@ internal sealed class Attempts(ILoomStore store, TimeSpan patience, Cancellation
     }
 
     /// <summary>Inside the function of a transaction, the call would wait for a turn that the transaction holds.</summary>
-    private static KeyTurns TurnsOf(ILoomStore store)
+    private static KeyedLock TurnsOf(ILoomStore store)
     {
         TransactionReads.ThrowIfInside(store);
-        return KeyTurns.Of(store);
+        return KeyedLock.Of(store);
     }
 }

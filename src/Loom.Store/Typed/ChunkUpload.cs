@@ -31,20 +31,20 @@ internal sealed class ChunkUpload(Writer writer, Chunks chunks, byte[] value, in
                 staging = (await writer.Store.Leases.GrantAsync(LeaseTime, 0, ct).ConfigureAwait(false)).Id;
                 await StageAsync(staging, ct).ConfigureAwait(false);
             }
-            catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound)
+            catch (LoomException error) when (error.Code == LoomErrorCode.LeaseNotFound)
             {
                 return null;
             }
-            catch (LoomException fault) when (fault.Outcome == WriteOutcome.Unknown)
+            catch (LoomException error) when (error.Outcome == WriteOutcome.Unknown)
             {
-                throw TypedFaults.NotSent("a chunk of the value", fault);
+                throw TypedErrors.NotSent("a chunk of the value", error);
             }
 
             Transaction publish = rest with { Success = [.. rest.Success, .. Publish(key, lease)] };
             TransactionResult result = await writer.TransactAsync(publish, ct).ConfigureAwait(false);
             return result.Succeeded ? result.Revision : null;
         }
-        catch (LoomException fault) when (fault.Code == LoomErrorCode.KeyNotFound)
+        catch (LoomException error) when (error.Code == LoomErrorCode.KeyNotFound)
         {
             // A chunk is gone, so the store refused the whole transaction. No head ever lacks a chunk.
             return null;

@@ -23,7 +23,7 @@ internal static class CommitLoop
     )
     {
         ArgumentNullException.ThrowIfNull(function);
-        using Attempts attempts = new(store, Attempts.DefaultPatience, ct);
+        using Attempts attempts = new(store, Attempts.DefaultTimeout, ct);
         bool hasTurns = false;
         while (true)
         {
@@ -114,7 +114,7 @@ internal static class CommitLoop
 
         if (attempts.IsSpent)
         {
-            throw TypedFaults.AlwaysCompacted();
+            throw TypedErrors.AlwaysCompacted();
         }
 
         return null;

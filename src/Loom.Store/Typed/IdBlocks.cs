@@ -15,7 +15,7 @@ internal sealed class IdBlocks
 
     private readonly Lock gate = new();
     private readonly Dictionary<string, (long Given, long Last)> blocks = [];
-    private readonly KeyTurns reservations = new();
+    private readonly KeyedLock reservations = new();
 
     public static ValueTask<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
         OfUsers.Of(store).GiveAsync(store, key, size, ct);
@@ -29,7 +29,7 @@ internal sealed class IdBlocks
             return ready;
         }
 
-        await reservations.EnterAsync(key, Attempts.DefaultPatience, ct).ConfigureAwait(false);
+        await reservations.EnterAsync(key, Attempts.DefaultTimeout, ct).ConfigureAwait(false);
         try
         {
             return Take(key) ?? await ReserveAsync(store, key, size, ct).ConfigureAwait(false);

@@ -31,7 +31,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
             new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = ct },
             async (pair, token) =>
             {
-                using Attempts attempts = new(writer.Store, map.Patience, token);
+                using Attempts attempts = new(writer.Store, map.Timeout, token);
                 while (plan(pair) is { } write)
                 {
                     if ((await writer.TransactAsync(write, token).ConfigureAwait(false)).Succeeded)

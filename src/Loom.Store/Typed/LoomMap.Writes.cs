@@ -11,7 +11,7 @@ public sealed partial class LoomMap<TKey, TValue>
     /// </summary>
     /// <exception cref="LoomException">
     /// UniqueViolation. RequestTooLarge: more than 32 MiB or 64 chunks. Conflict or Overloaded: other writers of this
-    /// key used up <see cref="LoomMapOptions.Patience"/>. Nothing was applied in these cases.
+    /// key used up <see cref="LoomMapOptions.Timeout"/>. Nothing was applied in these cases.
     /// </exception>
     public ValueTask<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
         writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), lease: 0, cancellationToken);

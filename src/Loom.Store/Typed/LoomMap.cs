@@ -169,10 +169,10 @@ public sealed partial class LoomMap<
         {
             return Layout.ReadValue(Source.Reader, Layout.IdOf(pair), pair, revision);
         }
-        catch (LoomException fault) when (fault.Code == LoomErrorCode.Compacted)
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.Compacted)
         {
             // The chunks of the value are history, too. The reader gets the exception that it knows from watches.
-            throw new WatchCompactedException(fault.Text, Store.StatusNow().CompactRevision);
+            throw new WatchCompactedException(exception.Text, Store.StatusNow().CompactRevision);
         }
     }
 }

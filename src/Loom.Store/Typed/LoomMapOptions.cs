@@ -15,13 +15,13 @@ public sealed class LoomMapOptions
     /// How long a write may wait behind other callers and try again after conflicts. Default 30 s; more than 0, at most
     /// a day. It never ends an attempt that is under way.
     /// </summary>
-    public TimeSpan Patience { get; set; } = Attempts.DefaultPatience;
+    public TimeSpan Timeout { get; set; } = Attempts.DefaultTimeout;
 
     internal void Check()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(ChunkBytes, 256);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(ChunkBytes, 8 << 20);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Patience, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(Patience, TimeSpan.FromDays(1));
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(Timeout, TimeSpan.FromDays(1));
     }
 }

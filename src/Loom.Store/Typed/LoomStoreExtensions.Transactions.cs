@@ -161,7 +161,7 @@ public static partial class LoomStoreExtensions
 
     private static Transaction Whole<TKey, TValue>(MapLayout<TKey, TValue> map, string id, RecordPlan plan) =>
         plan.Value is { } value && map.NeedsChunks(value)
-            ? throw TypedFaults.TooLarge(
+            ? throw TypedErrors.TooLarge(
                 map.RecordPrefix + id,
                 value.Length,
                 map.ChunkBytes,

@@ -38,7 +38,7 @@ internal sealed class MapLayout<TKey, TValue>
         }
 
         (Name, Keys, Serializer, RecordPrefix) = (name, keys, serializer, name + "/r/");
-        (ChunkBytes, Patience) = (options.ChunkBytes, options.Patience);
+        (ChunkBytes, Timeout) = (options.ChunkBytes, options.Timeout);
         this.readKey = readKey;
     }
 
@@ -52,7 +52,7 @@ internal sealed class MapLayout<TKey, TValue>
 
     public int ChunkBytes { get; }
 
-    public TimeSpan Patience { get; }
+    public TimeSpan Timeout { get; }
 
     /// <summary>The indexes that a write must keep. From now on none can be added.</summary>
     public IReadOnlyList<IndexLayout<TValue>> IndexesForWrite()
@@ -112,7 +112,7 @@ internal sealed class MapLayout<TKey, TValue>
         }
         catch (Exception exception) when (exception is FormatException or OverflowException)
         {
-            throw TypedFaults.Unreadable(RecordPrefix + id, typeof(TKey), exception);
+            throw TypedErrors.Unreadable(RecordPrefix + id, typeof(TKey), exception);
         }
     }
 
@@ -120,7 +120,7 @@ internal sealed class MapLayout<TKey, TValue>
     public TValue ReadValue(Reader reader, string id, KeyValue record, long revision) =>
         TryReadValue(reader, id, record, revision, out TValue? value)
             ? value
-            : throw TypedFaults.ChunksMissing(RecordPrefix + id);
+            : throw TypedErrors.ChunksMissing(RecordPrefix + id);
 
     /// <summary>The value of a record that was the newest a moment ago. The record may be replaced by a newer one.</summary>
     /// <returns>The default of the type, if <paramref name="record"/> is null afterwards.</returns>

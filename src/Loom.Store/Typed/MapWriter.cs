@@ -89,7 +89,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     )
     {
         string key = map.RecordPrefix + id;
-        using Attempts attempts = new(writer.Store, map.Patience, ct);
+        using Attempts attempts = new(writer.Store, map.Timeout, ct);
         await attempts.QueueAsync(key).ConfigureAwait(false);
         while (
             await attempts.DecideAsync(() => decide(new(map, new Reader(writer.Store), id))).ConfigureAwait(false)
@@ -113,7 +113,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         {
             long most = Math.Min(Chunks.MaxValueBytes, (long)Chunks.MaxCount * map.ChunkBytes);
             return value.Length > most
-                ? throw TypedFaults.TooLarge(
+                ? throw TypedErrors.TooLarge(
                     map.RecordPrefix + id,
                     value.Length,
                     most,

@@ -119,7 +119,7 @@ internal static class PlainRecords
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(update);
-        using Attempts attempts = new(writer.Store, Attempts.DefaultPatience, ct);
+        using Attempts attempts = new(writer.Store, Attempts.DefaultTimeout, ct);
         await writer.Order.WaitAsync(key, ct).ConfigureAwait(false);
         await attempts.QueueAsync(key).ConfigureAwait(false);
         while (true)

@@ -27,10 +27,10 @@ internal sealed class SeenRecord<TKey, TValue>
         {
             value = map.ReadNewest(reader, id, ref pair);
         }
-        catch (LoomException fault) when (fault.Code == LoomErrorCode.UnreadableRecord)
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.UnreadableRecord)
         {
             // A put or delete must be able to replace it. Its entries are not known, and stay until a rebuild.
-            unreadable = ExceptionDispatchInfo.Capture(fault);
+            unreadable = ExceptionDispatchInfo.Capture(exception);
         }
 
         // Now, because the caller's function may change the value in place.
@@ -113,7 +113,7 @@ internal sealed class SeenRecord<TKey, TValue>
         KeyValue? present = reader.Get(key);
         if (index.IsUnique && present is not null && KeyText.Of(present.Value) is var owner && owner != id)
         {
-            throw TypedFaults.Taken(index.Name, map.RecordPrefix + id, map.RecordPrefix + owner);
+            throw TypedErrors.Taken(index.Name, map.RecordPrefix + id, map.RecordPrefix + owner);
         }
 
         // An entry that this write relies on must be there at the end: a rebuild may delete one that is stale now.

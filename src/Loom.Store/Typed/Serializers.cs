@@ -20,7 +20,7 @@ internal static class Serializers
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            throw TypedFaults.Unreadable(key, typeof(T), exception);
+            throw TypedErrors.Unreadable(key, typeof(T), exception);
         }
     }
 }

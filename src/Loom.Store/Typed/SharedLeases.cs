@@ -47,7 +47,7 @@ internal sealed class SharedLeases
             {
                 return await write(id).ConfigureAwait(false);
             }
-            catch (LoomException fault) when (fault.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
+            catch (LoomException error) when (error.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
             {
                 // The lease was revoked, or it ended while the write waited. Nothing was applied.
                 leases.Forget(lease);
@@ -114,7 +114,7 @@ internal sealed class SharedLeases
             Forget(lease);
             if (exception is LoomException { Outcome: WriteOutcome.Unknown } unknown)
             {
-                throw TypedFaults.NotSent("the lease for the time to live", unknown);
+                throw TypedErrors.NotSent("the lease for the time to live", unknown);
             }
 
             throw;

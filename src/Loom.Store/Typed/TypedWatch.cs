@@ -13,7 +13,7 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
         KeyRange range,
         Revision from,
         CancellationToken ct
-    ) => ReadAsync(store.WatchAsync(new WatchQuery(range) { From = from, PreviousPairs = true }, ct), ct);
+    ) => ReadAsync(store.WatchAsync(new WatchQuery(range) { From = from, PreviousValues = true }, ct), ct);
 
     private async IAsyncEnumerable<LoomChange<TKey, TValue>> ReadAsync(
         IAsyncEnumerable<WatchBatch> batches,
@@ -42,7 +42,8 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
                 ? new(key, readValue(old, change.Pair.ModRevision.Number - 1), old.ModRevision)
                 : null;
         }
-        catch (LoomException fault) when (fault.Code is LoomErrorCode.Compacted or LoomErrorCode.UnreadableRecord)
+        catch (LoomException exception)
+            when (exception.Code is LoomErrorCode.Compacted or LoomErrorCode.UnreadableRecord)
         {
             // The put that mends an unreadable record must not end the watch.
             return null;

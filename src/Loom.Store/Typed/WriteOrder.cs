@@ -111,7 +111,7 @@ internal sealed class WriteOrder
             {
                 lock (order.gate)
                 {
-                    (before, sent) = line.Last == this ? Append() : throw TypedFaults.Overtaken(key);
+                    (before, sent) = line.Last == this ? Append() : throw TypedErrors.Overtaken(key);
                 }
             }
 

@@ -6,11 +6,11 @@ namespace Loom.Store.Watch;
 /// <summary>What makes a watch impossible whatever the state.</summary>
 internal static class WatchChecks
 {
-    private static readonly Fault EmptyRange = new(
+    private static readonly RequestError EmptyRange = new(
         LoomErrorCode.InvalidRequest,
         "the watched range is empty: its end is not above its start. Give a greater end, or none for one key"
     );
-    private static readonly Fault NegativeRevision = new(
+    private static readonly RequestError NegativeRevision = new(
         LoomErrorCode.InvalidRequest,
         "a watch cannot begin at a negative revision. Give one that a write or read returned, or none"
     );
@@ -18,13 +18,13 @@ internal static class WatchChecks
     public static void Check(WatchQuery query)
     {
         ArgumentNullException.ThrowIfNull(query);
-        Fault? fault = RequestChecks.Check(new RangeQuery(query.Range))
+        RequestError? error = RequestChecks.Check(new RangeQuery(query.Range))
             ?? (
                 query.Range.IsEmpty() ? EmptyRange
                 : query.From.Number < 0 ? NegativeRevision
                 : null
             );
-        if (fault is { } found)
+        if (error is { } found)
         {
             throw Refusals.ToException(found);
         }

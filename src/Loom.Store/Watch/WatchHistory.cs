@@ -109,7 +109,7 @@ internal static class WatchHistory
                     throw Corruption(gone);
                 }
             }
-            catch (LoomException fault) when (fault.Code == LoomErrorCode.Stopped && current() != state) { }
+            catch (LoomException exception) when (exception.Code == LoomErrorCode.Stopped && current() != state) { }
         }
     }
 

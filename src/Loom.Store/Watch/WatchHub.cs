@@ -132,7 +132,7 @@ internal sealed class WatchHub
             closed = true;
         }
 
-        EndAll(Faults.Closed);
+        EndAll(NodeErrors.Closed);
     }
 
     /// <summary>
@@ -192,7 +192,7 @@ internal sealed class WatchHub
     {
         lock (gate)
         {
-            watcher.EndWith(Faults.Closed());
+            watcher.EndWith(NodeErrors.Closed());
             TakeOut(watcher);
         }
     }
@@ -341,14 +341,14 @@ internal sealed class WatchHub
     {
         if (closed)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
 
         // A state is condemned first, and its watches are ended under this lock afterwards (S5). A watch that came later
         // would never be ended.
         if (state.IsCondemned)
         {
-            throw Faults.Condemned();
+            throw NodeErrors.Condemned();
         }
 
         if (state.IsAwaited)

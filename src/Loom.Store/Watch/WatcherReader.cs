@@ -43,11 +43,11 @@ internal sealed class WatcherReader(WatchHub hub)
         {
             return new(Batch(watcher, found, step), null, rests);
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
             // What was taken is lost with it, so nothing may follow.
-            watcher.EndWith(fault);
-            return Ended(watcher, fault);
+            watcher.EndWith(exception);
+            return Ended(watcher, exception);
         }
     }
 
@@ -103,7 +103,7 @@ internal sealed class WatcherReader(WatchHub hub)
     /// </summary>
     private WatchEvent Shape(Watcher watcher, PublishedEvent change)
     {
-        if (!watcher.Query.PreviousPairs)
+        if (!watcher.Query.PreviousValues)
         {
             return change.Plain;
         }
@@ -138,14 +138,14 @@ internal sealed class WatcherReader(WatchHub hub)
 
             watcher.EndWith(WatchEnds.Compacted(gap.From, gap.State.CompactRevision));
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
             found.Clear();
 
             // A state that was replaced is closed: the next step reads in the new one.
             if (hub.State == gap.State)
             {
-                watcher.EndWith(fault);
+                watcher.EndWith(exception);
             }
         }
 

@@ -12,7 +12,7 @@ namespace Loom.Testing.Clock;
 internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long> pass)
 {
     /// <summary>Real time in which a holder must have renewed. Only a thread that is blocked takes so long.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Leases count nanoseconds in 63 bits, which are 292 years.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromDays(200 * 365);
@@ -104,7 +104,7 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
     {
         try
         {
-            await braked.WaitAsync(Patience, cancellationToken).ConfigureAwait(false);
+            await braked.WaitAsync(Timeout, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

@@ -53,15 +53,15 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
         Run(isAnswered);
     }
 
-    /// <exception cref="RaftException">The answer of the member.</exception>
+    /// <exception cref="RaftException">The response of the member.</exception>
     public T Ask<T>(SteppedMember member, Call<T> call, ReplicaEvent request)
     {
-        ValueTask<T> answer = call.Task;
-        Ask(member, request, () => answer.IsCompleted);
-        return answer.GetAwaiter().GetResult();
+        ValueTask<T> response = call.Task;
+        Ask(member, request, () => response.IsCompleted);
+        return response.GetAwaiter().GetResult();
     }
 
-    /// <exception cref="RaftException">The answer of the member.</exception>
+    /// <exception cref="RaftException">The response of the member.</exception>
     public ProposalResult Propose(SteppedMember member, ReadOnlyMemory<byte> payload, ProposalPriority priority)
     {
         Call<ProposalResult> call = member.Calls.Proposals.Rent();

@@ -18,7 +18,7 @@ internal sealed class LeaseTime
     public void Pass(long nanoseconds) => Volatile.Write(ref now, now + nanoseconds);
 
     /// <summary>
-    /// The time at which the first member applied a committed entry. Every member gets the same answer, also in a replay
+    /// The time at which the first member applied a committed entry. Every member gets the same response, also in a replay
     /// (T4).
     /// </summary>
     public long StampOf(long index)

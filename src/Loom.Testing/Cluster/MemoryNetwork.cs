@@ -13,7 +13,7 @@ internal sealed class MemoryNetwork
 {
     private readonly List<SteppedMember> members = [];
     private readonly HashSet<MemberId> cut = [];
-    private readonly HashSet<(SteppedMember From, SteppedMember To)> lanes = [];
+    private readonly HashSet<(SteppedMember From, SteppedMember To)> channels = [];
 
     /// <summary>The newest life of each member.</summary>
     public IReadOnlyList<SteppedMember> Members => members;
@@ -51,17 +51,17 @@ internal sealed class MemoryNetwork
     /// <summary>Tells the members which connections have ended or begun since the last call, as a transport does.</summary>
     public void Reconnect()
     {
-        foreach ((SteppedMember from, SteppedMember to) in lanes.Where(l => !IsUp(l.From, l.To)).ToArray())
+        foreach ((SteppedMember from, SteppedMember to) in channels.Where(l => !IsUp(l.From, l.To)).ToArray())
         {
-            lanes.Remove((from, to));
-            from.Post(new PeerDisconnected(to.Id, PeerLane.Forward));
+            channels.Remove((from, to));
+            from.Post(new PeerDisconnected(to.Id, PeerChannel.Forward));
         }
 
         foreach (SteppedMember from in members)
         {
-            foreach (SteppedMember to in members.Where(to => to != from && IsUp(from, to) && lanes.Add((from, to))))
+            foreach (SteppedMember to in members.Where(to => to != from && IsUp(from, to) && channels.Add((from, to))))
             {
-                from.Post(new PeerConnected(to.Id, PeerLane.Forward));
+                from.Post(new PeerConnected(to.Id, PeerChannel.Forward));
             }
         }
     }

@@ -18,7 +18,7 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
 
     public Configuration Configuration => member.Board.Configuration;
 
-    public MemberQuestions Questions => field ??= new(member.Answerers, () => (member.Id, Configuration), AskPeerAsync);
+    public MemberRpc Rpc => field ??= new(member.RpcHandlers, () => (member.Id, Configuration), AskPeerAsync);
 
     public RaftNodeStatus Status
     {
@@ -28,7 +28,7 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
             {
                 RaftNodeStatus status = member.Board.Status;
 
-                // With both times equal, the store's duties never write an entry that only marks the time.
+                // With both times equal, the store's tasks never write an entry that only marks the time.
                 return status with
                 {
                     ClusterTime = loop.LeaseTime.Now,
@@ -128,23 +128,23 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
         }
     }
 
-    private Task<Reply> AskPeerAsync(MemberId peer, Question question, CancellationToken cancellationToken)
+    private Task<RpcResponse> AskPeerAsync(MemberId peer, RpcRequest rpcRequest, CancellationToken cancellationToken)
     {
         lock (gate)
         {
             return loop.Network.IsUp(member.Id, peer)
                 ? loop
                     .Network.Members.Single(other => other.Id == peer)
-                    .Answerers.ReplyAsync(question, cancellationToken)
-                : Task.FromResult(Reply.None("is not connected"));
+                    .RpcHandlers.ReplyAsync(rpcRequest, cancellationToken)
+                : Task.FromResult(RpcResponse.None("is not connected"));
         }
     }
 
     private RaftSnapshot Capture()
     {
-        List<CapturedSnapshot?> answer = [];
-        loop.Ask(member, new CaptureRequested(answer.Add), () => answer.Count > 0);
-        CapturedSnapshot captured = answer[0]
+        List<CapturedSnapshot?> response = [];
+        loop.Ask(member, new CaptureRequested(response.Add), () => response.Count > 0);
+        CapturedSnapshot captured = response[0]
             ?? throw new RaftException(RaftErrorCode.NoQuorum, "This member has no state to capture yet.");
         return new RaftSnapshot(
             MemberDisk.ClusterId,

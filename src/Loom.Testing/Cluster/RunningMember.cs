@@ -22,7 +22,7 @@ internal sealed class RunningMember : IAsyncDisposable
     {
         (this.member, this.clock) = (member, clock);
         Node = new MemoryNode(member, loop, writes, clock.Gate);
-        replica = new StoreReplica(Node, member.Machine, options, time: new DutyTime(clock));
+        replica = new StoreReplica(Node, member.Machine, options, time: new MaintenanceTime(clock));
         Store = StartProcess().Store;
     }
 

@@ -70,7 +70,7 @@ internal sealed class SteppedMember
 
     public MemberDisk Disk { get; }
 
-    public Answerers Answerers { get; } = new();
+    public RpcHandlers RpcHandlers { get; } = new();
 
     public MemberId Id => Disk.Member.Id;
 
@@ -110,7 +110,7 @@ internal sealed class SteppedMember
         ReplicaEffects effects = replica.Step(now, events);
         DueAt = effects.NextWake;
         network.Send(Id, effects);
-        CallAnswers.GiveAll(effects);
+        CallCompletion.GiveAll(effects);
         try
         {
             CarryOut(effects);

@@ -137,7 +137,7 @@ internal sealed class MemoryRecordStore(
     {
         if (closed)
         {
-            throw Faults.Closed();
+            throw NodeErrors.Closed();
         }
     }
 }

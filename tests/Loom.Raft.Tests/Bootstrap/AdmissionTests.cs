@@ -169,7 +169,7 @@ public sealed class AdmissionTests
         Assert.That(east.Formation.Problem, Does.Contain("they have a leader"));
     }
 
-    /// <summary>Before the answer comes, it is dialled, as the member that it was: that tells it as much.</summary>
+    /// <summary>Before the response comes, it is dialled, as the member that it was: that tells it as much.</summary>
     [Test]
     public void It_learns_of_the_cluster_also_by_being_dialled()
     {
@@ -185,9 +185,9 @@ public sealed class AdmissionTests
         south.Up = east.Id;
         FormingMember second = Node("east", 999);
         _ = second.Dial(west);
-        HelloAnswer answer = second.Dial(south);
+        HelloResponse response = second.Dial(south);
         Assert.That(
-            (answer.Verdict, second.Formation.Joining),
+            (response.Verdict, second.Formation.Joining),
             Is.EqualTo((HelloVerdict.AlreadyRunning, (JoinDecision?)null))
         );
         Assert.That(second.Formation.Problem, Does.Contain("east is already running at http://h1:1"));
@@ -220,8 +220,8 @@ public sealed class AdmissionTests
     public void The_cluster_dials_the_old_id_and_finds_the_newcomer_at_its_address()
     {
         FormingMember newcomer = Newcomer(999);
-        HelloAnswer answer = newcomer.Formation.Judge(west.Formation.Hello(east.Id, LaneKind.Control), out _);
-        HelloAnswer outcome = west.Formation.Answered(east.Id, answer);
+        HelloResponse response = newcomer.Formation.Validate(west.Formation.Hello(east.Id, ChannelKind.Control), out _);
+        HelloResponse outcome = west.Formation.Answered(east.Id, response);
         Assert.That(
             (outcome.Verdict, west.Formation.Problem),
             Is.EqualTo((HelloVerdict.Unavailable, (string?)null)),
@@ -240,9 +240,9 @@ public sealed class AdmissionTests
         newcomer.Adopt(5, replaced);
         Assert.That(west.Formation.Newcomers, Is.Empty);
         Assert.That(newcomer.Dial(west).Verdict, Is.EqualTo(HelloVerdict.Accepted));
-        HelloAnswer answer = east.Dial(west);
-        Assert.That((answer.Verdict, east.Formation.Accusation), Is.EqualTo((HelloVerdict.Removed, answer.Reason)));
-        Assert.That(answer.Reason, Does.Contain($"the cluster has replaced east ({east.Id}) by {newcomer.Id}"));
+        HelloResponse response = east.Dial(west);
+        Assert.That((response.Verdict, east.Formation.Accusation), Is.EqualTo((HelloVerdict.Removed, response.Reason)));
+        Assert.That(response.Reason, Does.Contain($"the cluster has replaced east ({east.Id}) by {newcomer.Id}"));
     }
 
     /// <summary>
@@ -252,7 +252,7 @@ public sealed class AdmissionTests
     [Test]
     public void Of_a_member_whose_directory_was_emptied_the_others_say_so_and_no_more()
     {
-        (HelloAnswer first, string? trouble) = Dials(west, east.Id, Node("east", 998));
+        (HelloResponse first, string? trouble) = Dials(west, east.Id, Node("east", 998));
         Assert.That(
             (first.Reason, trouble),
             Is.EqualTo(("its data directory was emptied or replaced: it joins again as a new member", (string?)null))
@@ -262,10 +262,10 @@ public sealed class AdmissionTests
         MemberId taken = newcomer.Id;
         west.Adopt(5, Replaced(newcomer));
         newcomer.Empty(1000);
-        (HelloAnswer second, trouble) = Dials(west, taken, newcomer);
+        (HelloResponse second, trouble) = Dials(west, taken, newcomer);
         Assert.That((second.Reason, trouble), Is.EqualTo((first.Reason, (string?)null)));
         Assert.That(
-            newcomer.Formation.Judge(west.Formation.Hello(taken, LaneKind.Control), out _).Reason,
+            newcomer.Formation.Validate(west.Formation.Hello(taken, ChannelKind.Control), out _).Reason,
             Does.Contain("east was started with another directory")
         );
     }
@@ -289,10 +289,10 @@ public sealed class AdmissionTests
         east.Boot();
         _ = east.Dial(west);
         copy.Boot();
-        HelloAnswer answer = copy.Dial(west);
-        Assert.That((answer.Verdict, copy.Formation.Accusation), Is.EqualTo((HelloVerdict.Forgot, answer.Reason)));
+        HelloResponse response = copy.Dial(west);
+        Assert.That((response.Verdict, copy.Formation.Accusation), Is.EqualTo((HelloVerdict.Forgot, response.Reason)));
         Assert.That(
-            answer.Reason,
+            response.Reason,
             Does.Contain("east has forgotten what it promised").And.Contain("it is an old copy")
         );
         Assert.That(west.Dial(copy).Verdict, Is.EqualTo(HelloVerdict.Forgot), "whichever side dials");
@@ -313,9 +313,9 @@ public sealed class AdmissionTests
             copy.Boot();
         }
         Assert.That(copy.Starts, Is.GreaterThan(east.Starts));
-        HelloAnswer answer = copy.Dial(west);
-        Assert.That((answer.Verdict, copy.Formation.Accusation), Is.EqualTo((HelloVerdict.Forgot, answer.Reason)));
-        Assert.That(answer.Reason, Does.Contain("was not the one that was met here"));
+        HelloResponse response = copy.Dial(west);
+        Assert.That((response.Verdict, copy.Formation.Accusation), Is.EqualTo((HelloVerdict.Forgot, response.Reason)));
+        Assert.That(response.Reason, Does.Contain("was not the one that was met here"));
         Assert.That(west.Dial(copy).Verdict, Is.EqualTo(HelloVerdict.Forgot), "whichever side dials");
         for (int start = 0; start < 4; start++)
         {
@@ -406,19 +406,22 @@ public sealed class AdmissionTests
         _ = newcomer.Dial(south);
         newcomer.Join();
 
-        HelloAnswer answer = newcomer.Dial(west);
-        Assert.That(answer.Verdict == HelloVerdict.Accepted, Is.EqualTo(isLetIn), answer.Reason);
-        Assert.That(answer.Reason, isLetIn ? Is.Empty : Does.Contain("in the datacenter e, and its settings say w"));
+        HelloResponse response = newcomer.Dial(west);
+        Assert.That(response.Verdict == HelloVerdict.Accepted, Is.EqualTo(isLetIn), response.Reason);
+        Assert.That(response.Reason, isLetIn ? Is.Empty : Does.Contain("in the datacenter e, and its settings say w"));
     }
 
-    /// <summary>What one member makes of the answer of whoever stands at another one's address.</summary>
-    private static (HelloAnswer Outcome, string? Problem) Dials(
+    /// <summary>What one member makes of the response of whoever stands at another one's address.</summary>
+    private static (HelloResponse Outcome, string? Problem) Dials(
         FormingMember caller,
         MemberId id,
         FormingMember there
     ) =>
         (
-            caller.Formation.Answered(id, there.Formation.Judge(caller.Formation.Hello(id, LaneKind.Control), out _)),
+            caller.Formation.Answered(
+                id,
+                there.Formation.Validate(caller.Formation.Hello(id, ChannelKind.Control), out _)
+            ),
             caller.Formation.Problem
         );
 

@@ -93,9 +93,9 @@ public sealed class ClusterFormationTests
     {
         (FormingMember _, FormingMember west, FormingMember _) = Formed();
         west.Up = InitialConfiguration.IdOf("t", "east");
-        HelloAnswer answer = Node("east", incarnation: 999).Dial(west);
-        Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.AlreadyRunning));
-        Assert.That(answer.Reason, Does.Contain("east is already running at http://h1:1"));
+        HelloResponse response = Node("east", incarnation: 999).Dial(west);
+        Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.AlreadyRunning));
+        Assert.That(response.Reason, Does.Contain("east is already running at http://h1:1"));
     }
 
     /// <summary>
@@ -110,12 +110,12 @@ public sealed class ClusterFormationTests
         Assert.That(
             east.Dial(west).Verdict,
             Is.EqualTo(HelloVerdict.Accepted),
-            "the forward lane of the process that is up"
+            "the forward channel of the process that is up"
         );
         east.Boot();
-        HelloAnswer answer = east.Dial(west);
-        Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.AlreadyRunning));
-        Assert.That(answer.Reason, Does.Contain("already running").And.Contain("a copy of its data directory"));
+        HelloResponse response = east.Dial(west);
+        Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.AlreadyRunning));
+        Assert.That(response.Reason, Does.Contain("already running").And.Contain("a copy of its data directory"));
         west.Up = MemberId.None;
         Assert.That(east.Dial(west).Verdict, Is.EqualTo(HelloVerdict.Accepted), "a restart");
     }
@@ -139,11 +139,11 @@ public sealed class ClusterFormationTests
         FormingMember[] now = [Node("east", 4, origin: 7), Node("west", 5, origin: 7), Node("south", 6, origin: 7)];
         FormingMember.Meet(old);
         FormingMember.Meet(now);
-        foreach (HelloAnswer answer in (HelloAnswer[])[old[0].Dial(now[1]), now[1].Dial(old[0])])
+        foreach (HelloResponse response in (HelloResponse[])[old[0].Dial(now[1]), now[1].Dial(old[0])])
         {
-            Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.WrongCluster));
+            Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.WrongCluster));
             Assert.That(
-                answer.Reason,
+                response.Reason,
                 Does.Contain("east has the data of an old cluster, and west is in a new one")
                     .And.Contain("Keep the old data directory, and start east with a new one")
             );
@@ -156,15 +156,15 @@ public sealed class ClusterFormationTests
         FormingMember east = Node("east", 1);
         Assert.That(Node("west", 2, token: "other").Dial(east).Reason, Does.Contain("different cluster tokens"));
         InitialMember[] moved = [Three[0], Three[1] with { Datacenter = "x" }, Three[2], Three[3]];
-        HelloAnswer differs = Node("west", 2, list: moved).Dial(east);
+        HelloResponse differs = Node("west", 2, list: moved).Dial(east);
         Assert.That(differs.Verdict, Is.EqualTo(HelloVerdict.ConfigurationDiffers));
         Assert.That(differs.Reason, Does.Contain("east has west@w=http://h2:1, west has west@x=http://h2:1"));
-        PeerHello lost = Node("west", 2).Formation.Hello(new MemberId(5), LaneKind.Control);
-        Assert.That(east.Formation.Judge(lost, out _).Verdict, Is.EqualTo(HelloVerdict.WrongMember));
+        PeerHello lost = Node("west", 2).Formation.Hello(new MemberId(5), ChannelKind.Control);
+        Assert.That(east.Formation.Validate(lost, out _).Verdict, Is.EqualTo(HelloVerdict.WrongMember));
     }
 
     /// <summary>
-    /// With the token's hash, the ids and the incarnations of an answer a stranger could come back in a member's name.
+    /// With the token's hash, the ids and the incarnations of a response a stranger could come back in a member's name.
     /// </summary>
     [Test]
     public void Who_does_not_belong_to_the_cluster_is_told_nothing_of_it()
@@ -184,19 +184,22 @@ public sealed class ClusterFormationTests
             }
             foreach (FormingMember stranger in strangers)
             {
-                HelloAnswer answer = east.Formation.Judge(stranger.Formation.Hello(east.Id, LaneKind.Control), out _);
+                HelloResponse response = east.Formation.Validate(
+                    stranger.Formation.Hello(east.Id, ChannelKind.Control),
+                    out _
+                );
                 Assert.That(
-                    answer.Verdict,
+                    response.Verdict,
                     Is.EqualTo(HelloVerdict.WrongCluster).Or.EqualTo(HelloVerdict.ConfigurationDiffers)
                 );
                 Assert.That(
                     (
-                        answer.Self.TokenHash,
-                        answer.Self.ClusterId,
-                        answer.Self.From,
-                        answer.Self.Incarnation,
-                        answer.Self.Process,
-                        answer.Self.Initial.Count
+                        response.Self.TokenHash,
+                        response.Self.ClusterId,
+                        response.Self.From,
+                        response.Self.Incarnation,
+                        response.Self.Process,
+                        response.Self.Initial.Count
                     ),
                     Is.EqualTo((0UL, 0UL, MemberId.None, 0UL, 0UL, 0))
                 );
@@ -284,10 +287,10 @@ public sealed class ClusterFormationTests
             Node("west", 2, origin: other),
             Node("south", 3, origin: one)
         );
-        HelloAnswer answer = west.Dial(east);
-        Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.OriginDiffers));
+        HelloResponse response = west.Dial(east);
+        Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.OriginDiffers));
         Assert.That(
-            answer.Reason,
+            response.Reason,
             Does.Contain(says).And.Contain("restore all members of one cluster from the same file")
         );
         FormingMember.Meet(east, west, south);
@@ -364,9 +367,9 @@ public sealed class ClusterFormationTests
     public void News_is_what_was_not_heard_before()
     {
         (FormingMember east, FormingMember west) = (Node("east", 1), Node("west", 2));
-        PeerHello hello = east.Formation.Hello(west.Id, LaneKind.Control);
-        _ = west.Formation.Judge(hello, out bool first);
-        _ = west.Formation.Judge(hello, out bool second);
+        PeerHello hello = east.Formation.Hello(west.Id, ChannelKind.Control);
+        _ = west.Formation.Validate(hello, out bool first);
+        _ = west.Formation.Validate(hello, out bool second);
         Assert.That((first, second), Is.EqualTo((true, false)), "or two members would call each other back for ever");
     }
 

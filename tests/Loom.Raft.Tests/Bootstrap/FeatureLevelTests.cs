@@ -56,14 +56,14 @@ public sealed class FeatureLevelTests
     public void What_a_newcomer_speaks_is_known_before_it_is_a_member()
     {
         west.IsAllUp = false;
-        PeerHello newcomer = south.Formation.Hello(west.Id, LaneKind.Control) with
+        PeerHello newcomer = south.Formation.Hello(west.Id, ChannelKind.Control) with
         {
             From = InitialConfiguration.RejoinIdOf("t", "south", 78),
             Incarnation = 78,
             ConfigurationIndex = -1,
             Speaks = Old,
         };
-        Assert.That(west.Formation.Judge(newcomer, out _).Verdict, Is.EqualTo(HelloVerdict.Accepted));
+        Assert.That(west.Formation.Validate(newcomer, out _).Verdict, Is.EqualTo(HelloVerdict.Accepted));
         Assert.That(west.Formation.VersionWith(newcomer.From), Is.EqualTo(FeatureLevel.First));
     }
 
@@ -71,10 +71,10 @@ public sealed class FeatureLevelTests
     public void An_older_member_is_told_what_it_lacks_and_gets_nothing_that_it_cannot_read()
     {
         west.Adopt(1, west.Formation.Improved()!);
-        HelloAnswer answer = Greet(south, Old);
-        Assert.That(answer.Verdict, Is.EqualTo(HelloVerdict.TooOld));
-        Assert.That(answer.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 5"));
-        Assert.That(answer.Self.Current, Is.Null);
+        HelloResponse response = Greet(south, Old);
+        Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.TooOld));
+        Assert.That(response.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 5"));
+        Assert.That(response.Self.Current, Is.Null);
     }
 
     /// <summary>The follower let the older member in before it knew of the new level, and may lead next.</summary>
@@ -111,6 +111,6 @@ public sealed class FeatureLevelTests
     public void Two_members_speak_the_smaller_of_their_newest_versions(int least, int newest, int common) =>
         Assert.That(ProtocolRange.Own.With(new ProtocolRange(least, newest)), Is.EqualTo(common));
 
-    private HelloAnswer Greet(FormingMember member, ProtocolRange speaks) =>
-        west.Formation.Judge(member.Formation.Hello(west.Id, LaneKind.Control) with { Speaks = speaks }, out _);
+    private HelloResponse Greet(FormingMember member, ProtocolRange speaks) =>
+        west.Formation.Validate(member.Formation.Hello(west.Id, ChannelKind.Control) with { Speaks = speaks }, out _);
 }

@@ -68,7 +68,7 @@ public sealed class FormedClustersTests
         FormingMember[] old = Serving(Old, origin: 0);
         FormingMember east = new("east", 99, [Old[0]], token, origin) { Listens = true };
         east.Boot();
-        _ = east.Formation.Judge(old[1].Formation.Hello(old[0].Id, LaneKind.Control), out _);
+        _ = east.Formation.Validate(old[1].Formation.Hello(old[0].Id, ChannelKind.Control), out _);
         east.Formation.EndListening();
         Assert.That(east.Formation.Decided is not null, Is.EqualTo(forms));
     }
@@ -113,7 +113,7 @@ public sealed class FormedClustersTests
         FormingMember east = new("east", 99, Old, "loom-cluster") { Seeking = true };
         east.Boot();
         MemberId west = InitialConfiguration.IdOf("loom-cluster", "west");
-        HelloAnswer Ask() => members[1].Formation.Judge(east.Formation.Hello(west, LaneKind.Control), out _);
+        HelloResponse Ask() => members[1].Formation.Validate(east.Formation.Hello(west, ChannelKind.Control), out _);
         Assert.That(Ask().Verdict, Is.EqualTo(HelloVerdict.WrongCluster));
 
         _ = members[1].Dial(east);
@@ -129,7 +129,7 @@ public sealed class FormedClustersTests
         east.Boot();
         foreach (FormingMember caller in old[1..])
         {
-            _ = east.Formation.Judge(caller.Formation.Hello(old[0].Id, LaneKind.Control), out _);
+            _ = east.Formation.Validate(caller.Formation.Hello(old[0].Id, ChannelKind.Control), out _);
         }
         _ = east.Dial(wanted[1]);
         _ = east.Dial(wanted[2]);
@@ -154,7 +154,7 @@ public sealed class FormedClustersTests
         east.Adopt(3, first.Formed! with { Members = [place with { Incarnation = 99 }, .. first.Formed!.Members] });
         east.Formation.Report(first.Id, 3);
 
-        _ = east.Formation.Judge(old[2].Formation.Hello(old[0].Id, LaneKind.Control), out _);
+        _ = east.Formation.Validate(old[2].Formation.Hello(old[0].Id, ChannelKind.Control), out _);
         Assert.That(east.Formation.SecondCluster, Is.Null);
     }
 

@@ -47,10 +47,10 @@ internal sealed class FormingMember
     /// <summary>The members as the options of the next start list them; empty: as it was formed with.</summary>
     public IReadOnlyList<InitialMember> Listed { get; set; } = [];
 
-    /// <summary>Whose control lane is up here.</summary>
+    /// <summary>Whose control channel is up here.</summary>
     public MemberId Up { get; set; }
 
-    /// <summary>All control lanes are up here.</summary>
+    /// <summary>All control channels are up here.</summary>
     public bool IsAllUp { get; set; }
 
     public ClusterFormation Formation { get; private set; } = null!;
@@ -120,7 +120,7 @@ internal sealed class FormingMember
             identity,
             process,
             initial,
-            new Standing(self, [$"http://{Name}:2379"])
+            new LocalMemberState(self, [$"http://{Name}:2379"])
             {
                 Seeking = Seeking,
                 Listens = Listens,
@@ -244,11 +244,11 @@ internal sealed class FormingMember
     }
 
     /// <summary>One handshake, as the two sides of a connection do it.</summary>
-    public HelloAnswer Dial(FormingMember other)
+    public HelloResponse Dial(FormingMember other)
     {
-        HelloAnswer answer = other.Formation.Judge(Formation.Hello(other.Id, LaneKind.Control), out _);
+        HelloResponse response = other.Formation.Validate(Formation.Hello(other.Id, ChannelKind.Control), out _);
         PeerTarget? target = Formation.Targets.FirstOrDefault(t => t.Id == other.Id);
-        return Formation.Answered(other.Id, answer with { DialledAt = target?.Urls ?? [] });
+        return Formation.Answered(other.Id, response with { DialledAt = target?.Urls ?? [] });
     }
 
     /// <summary>Everybody dials everybody and writes what there is to write, until nobody has anything more.</summary>

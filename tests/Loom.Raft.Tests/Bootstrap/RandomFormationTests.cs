@@ -45,7 +45,8 @@ public sealed class RandomFormationTests
         private readonly Random random;
         private readonly FormingMember[] members;
         private readonly int voters;
-        private readonly List<(FormingMember To, PeerHello? Hello, FormingMember From, HelloAnswer? Answer)> wire = [];
+        private readonly List<(FormingMember To, PeerHello? Hello, FormingMember From, HelloResponse? Answer)> wire =
+        [];
         private readonly SortedSet<ulong> formed = [];
         private FormingMember? emptied;
         private bool formedBefore;
@@ -74,7 +75,7 @@ public sealed class RandomFormationTests
             int steps = random.Next(20, 400),
                 emptyAt = seed % 2 == 0 ? -1 : random.Next(steps);
             // A few members are slow to write, so that hellos of all stages are about.
-            int patience = random.Next(1, 12);
+            int timeout = random.Next(1, 12);
             for (int step = 0; step < steps; step++)
             {
                 if (step == emptyAt)
@@ -83,13 +84,13 @@ public sealed class RandomFormationTests
                 }
                 else
                 {
-                    Step(patience);
+                    Step(timeout);
                 }
                 Check();
             }
             wire.Clear();
             Heal();
-            Judge();
+            Validate();
         }
 
         /// <summary>Hellos from before the cluster had formed are still on the wire. False: there is no standby.</summary>
@@ -125,11 +126,11 @@ public sealed class RandomFormationTests
             return true;
         }
 
-        private void Step(int patience)
+        private void Step(int timeout)
         {
             FormingMember one = Any(),
                 two = Any();
-            switch (random.Next(14 + patience))
+            switch (random.Next(14 + timeout))
             {
                 case 0 or 1:
                     // The process ends, perhaps between the disk and the word.
@@ -146,7 +147,7 @@ public sealed class RandomFormationTests
                     }
                     break;
                 case < 8 when one != two:
-                    wire.Add((two, one.Formation.Hello(two.Id, LaneKind.Control), one, null));
+                    wire.Add((two, one.Formation.Hello(two.Id, ChannelKind.Control), one, null));
                     break;
                 default:
                     if (wire.Count > 0)
@@ -160,7 +161,7 @@ public sealed class RandomFormationTests
         private void Deliver()
         {
             int at = random.Next(3) == 0 ? random.Next(wire.Count) : wire.Count - 1;
-            (FormingMember to, PeerHello? hello, FormingMember from, HelloAnswer? answer) = wire[at];
+            (FormingMember to, PeerHello? hello, FormingMember from, HelloResponse? response) = wire[at];
             if (random.Next(4) != 0)
             {
                 wire.RemoveAt(at);
@@ -171,15 +172,15 @@ public sealed class RandomFormationTests
             }
             if (hello is not null)
             {
-                wire.Add((from, null, to, to.Formation.Judge(hello, out _)));
+                wire.Add((from, null, to, to.Formation.Validate(hello, out _)));
             }
             else
             {
-                Note(to, to.Formation.Answered(from.Id, answer!));
+                Note(to, to.Formation.Answered(from.Id, response!));
             }
         }
 
-        private void Note(FormingMember at, HelloAnswer outcome)
+        private void Note(FormingMember at, HelloResponse outcome)
         {
             if (outcome.Verdict != HelloVerdict.Accepted || at.Formed is null)
             {
@@ -230,7 +231,7 @@ public sealed class RandomFormationTests
             }
         }
 
-        private void Judge()
+        private void Validate()
         {
             FormingMember[] out_ = [.. members.Where(m => m.Formed is null)];
             if (emptied is null)

@@ -49,12 +49,12 @@ public sealed class SplitFormationTests
             WriteProposal(member);
         }
         // c's announcement reaches a and b, theirs does not reach c.
-        _ = b.Formation.Judge(c.Formation.Hello(b.Id, LaneKind.Control), out _);
-        _ = a.Formation.Judge(c.Formation.Hello(a.Id, LaneKind.Control), out _);
+        _ = b.Formation.Validate(c.Formation.Hello(b.Id, ChannelKind.Control), out _);
+        _ = a.Formation.Validate(c.Formation.Hello(a.Id, ChannelKind.Control), out _);
         FormingMember.Meet(a, b);
         Assert.That((a.ClusterId, b.ClusterId != 0, c.ClusterId), Is.EqualTo((b.ClusterId, true, 0UL)));
         a.Empty(99);
-        HelloAnswer refused = a.Dial(c);
+        HelloResponse refused = a.Dial(c);
         Assert.That(refused.Verdict, Is.EqualTo(HelloVerdict.Unpinned));
         FormingMember.Meet(a, c);
         Assert.That((a.ClusterId, c.ClusterId), Is.EqualTo((0UL, 0UL)));
@@ -71,10 +71,10 @@ public sealed class SplitFormationTests
             c = Member("c", 13);
         Hear(a, b, c);
         Assert.That(a.Formation.Wanted, Is.Not.Null);
-        Assert.That(a.Formation.Hello(b.Id, LaneKind.Control).Proposal, Is.Zero);
+        Assert.That(a.Formation.Hello(b.Id, ChannelKind.Control).Proposal, Is.Zero);
         Assert.That(a.Write());
         a.Boot();
-        PeerHello hello = a.Formation.Hello(b.Id, LaneKind.Control);
+        PeerHello hello = a.Formation.Hello(b.Id, ChannelKind.Control);
         Assert.That(hello.Proposal, Is.EqualTo(InitialConfiguration.ClusterId(a.Proposal!, "t", 0)));
         Assert.That((hello.ClusterId, hello.PinnedForYou), Is.EqualTo((0UL, 12UL)));
     }
@@ -215,7 +215,7 @@ public sealed class SplitFormationTests
             c = Member("c", 13);
         Hear(a, b, c);
         WriteProposal(b);
-        PeerHello good = b.Formation.Hello(a.Id, LaneKind.Control);
+        PeerHello good = b.Formation.Hello(a.Id, ChannelKind.Control);
         PeerHello[] bad =
         [
             good with
@@ -242,11 +242,11 @@ public sealed class SplitFormationTests
         foreach (PeerHello hello in bad)
         {
             a.Boot();
-            _ = a.Formation.Judge(hello, out _);
+            _ = a.Formation.Validate(hello, out _);
             Assert.That(a.Formation.Wanted, Is.Null);
         }
         a.Boot();
-        _ = a.Formation.Judge(good, out bool news);
+        _ = a.Formation.Validate(good, out bool news);
         Assert.That((a.Formation.Wanted is not null, news), Is.EqualTo((true, true)));
     }
 

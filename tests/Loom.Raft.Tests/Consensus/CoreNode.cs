@@ -3,7 +3,7 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Tests.Consensus;
 
 /// <summary>
-/// A core with its log and the messages that wait for a flush: the duties of a driver, without threads.
+/// A core with its log and the messages that wait for a flush: the tasks of a driver, without threads.
 /// </summary>
 internal sealed class CoreNode
 {

@@ -10,7 +10,7 @@ internal sealed class CountersTests
     private const long Millisecond = 1_000_000;
 
     private readonly List<Message> flying = [];
-    private readonly List<ReadAnswer> reads = [];
+    private readonly List<ReadResponse> reads = [];
     private CoreNode[] nodes = [];
     private long now;
 

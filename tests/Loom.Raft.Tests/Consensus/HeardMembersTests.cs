@@ -21,7 +21,7 @@ internal sealed class HeardMembersTests
         Beat(times: 2);
         Assert.That(Believed(), Is.EqualTo(0b1111));
 
-        // The answer to this heartbeat comes behind the change.
+        // The response to this heartbeat comes behind the change.
         nodes[0].Step(now += Heartbeat, Wake.Instance, flying.Enqueue);
         Configuration after = before with { Members = [.. before.Members.Take(3)] };
         nodes[0].Step(now, new ProposeConfiguration(after), flying.Enqueue);

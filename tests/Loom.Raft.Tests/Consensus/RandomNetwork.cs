@@ -434,14 +434,14 @@ internal sealed class RandomNetwork
             Require(Same(entry, committed[(int)i - 1]), $"{node.Id} commits another entry at {i}");
         }
 
-        foreach (ReadAnswer answer in output.Reads)
+        foreach (ReadResponse response in output.Reads)
         {
             Require(
-                reads.Remove((at, node.Life, answer.Context), out long mustSee),
-                $"read {answer.Context} answered twice"
+                reads.Remove((at, node.Life, response.Context), out long mustSee),
+                $"read {response.Context} answered twice"
             );
-            Require(answer.Index < 0 || answer.Index >= mustSee, $"stale read: {answer.Index} < {mustSee}");
-            ReadsAnswered += answer.Index >= 0 ? 1 : 0;
+            Require(response.Index < 0 || response.Index >= mustSee, $"stale read: {response.Index} < {mustSee}");
+            ReadsAnswered += response.Index >= 0 ? 1 : 0;
         }
 
         if (random.Below(16) == 0)

@@ -27,7 +27,7 @@ internal sealed class Transcript
 {
     private const long Millisecond = 1_000_000;
 
-    private readonly StringBuilder answer = new();
+    private readonly StringBuilder response = new();
     private readonly List<Message> flying = [];
     private readonly SortedDictionary<string, InstallSnapshot> captured = new(StringComparer.Ordinal);
     private CoreNode[] nodes = [];
@@ -35,7 +35,7 @@ internal sealed class Transcript
     private ulong tag;
     private bool quiet;
 
-    /// <summary>The text with the answers that the cores give now.</summary>
+    /// <summary>The text with the responses that the cores give now.</summary>
     public string Replay(string text)
     {
         List<string> result = new();
@@ -45,14 +45,14 @@ internal sealed class Transcript
         )
         {
             string[] input = [.. block.Trim('\n').Split('\n').TakeWhile(line => line != "----")];
-            answer.Clear();
+            response.Clear();
             foreach (string line in input.Where(line => line.Length > 0 && line[0] != '#'))
             {
                 Run(line.Split(' ', StringSplitOptions.RemoveEmptyEntries));
             }
 
             bool silent = input.All(line => line.Length == 0 || line[0] == '#');
-            string said = answer.Length == 0 ? "(nothing)\n" : answer.ToString();
+            string said = response.Length == 0 ? "(nothing)\n" : response.ToString();
             result.Add(string.Join('\n', input) + (silent ? "\n" : "\n----\n" + said));
         }
 
@@ -83,7 +83,7 @@ internal sealed class Transcript
                 Deliver(Take(words));
                 break;
             case "drop":
-                answer.Append(CultureInfo.InvariantCulture, $"dropped {Take(words).Count}\n");
+                response.Append(CultureInfo.InvariantCulture, $"dropped {Take(words).Count}\n");
                 break;
             case "settle":
                 Settle();
@@ -123,7 +123,7 @@ internal sealed class Transcript
                 Step(words[1], new ProposeConfiguration(Clusters.Parse(words[2..])));
                 break;
             case "members":
-                answer.Append(
+                response.Append(
                     CultureInfo.InvariantCulture,
                     $"{words[1]}: {Clusters.Format(Node(words[1]).Core.Configuration)}\n"
                 );
@@ -145,7 +145,7 @@ internal sealed class Transcript
                 break;
             case "capture":
                 InstallSnapshot taken = captured[words[1]] = Node(words[2]).Capture(Node(words[2]).Core.Commit);
-                answer.Append(
+                response.Append(
                     CultureInfo.InvariantCulture,
                     $"{words[1]}: {taken.Index}/{taken.Term} configuration {taken.Configuration.Index} of term {taken.SourceTerm}\n"
                 );
@@ -168,7 +168,7 @@ internal sealed class Transcript
                 {
                     List<MemberId> missing = [];
                     node.Core.MissingMembers(missing);
-                    answer.Append(
+                    response.Append(
                         CultureInfo.InvariantCulture,
                         $"{node.Id}: {(missing.Count == 0 ? "all count" : $"without {string.Join(", ", missing)}")}\n"
                     );
@@ -178,7 +178,7 @@ internal sealed class Transcript
             case "log":
                 foreach (Entry entry in Node(words[1]).Log.Entries)
                 {
-                    answer.Append(
+                    response.Append(
                         CultureInfo.InvariantCulture,
                         $"{TranscriptFormat.Of(entry)} @{entry.ClusterTime / Millisecond}\n"
                     );
@@ -272,7 +272,7 @@ internal sealed class Transcript
         {
             foreach (Message m in output.AfterFlush)
             {
-                answer.Append(CultureInfo.InvariantCulture, $"  after flush {TranscriptFormat.Of(m)}\n");
+                response.Append(CultureInfo.InvariantCulture, $"  after flush {TranscriptFormat.Of(m)}\n");
             }
         }
 
@@ -284,7 +284,7 @@ internal sealed class Transcript
         flying.Add(m);
         if (!quiet)
         {
-            answer.Append(CultureInfo.InvariantCulture, $"  {verb} {TranscriptFormat.Of(m)}\n");
+            response.Append(CultureInfo.InvariantCulture, $"  {verb} {TranscriptFormat.Of(m)}\n");
         }
     }
 
@@ -294,17 +294,17 @@ internal sealed class Transcript
     {
         if (before.Role != node.Core.Role || before.Term != node.Core.Term)
         {
-            answer.Append(CultureInfo.InvariantCulture, $"{node.Id}: {node.Core.Role} t{node.Core.Term}\n");
+            response.Append(CultureInfo.InvariantCulture, $"{node.Id}: {node.Core.Role} t{node.Core.Term}\n");
         }
 
         if (before.Commit != node.Core.Commit)
         {
-            answer.Append(CultureInfo.InvariantCulture, $"{node.Id}: commit {node.Core.Commit}\n");
+            response.Append(CultureInfo.InvariantCulture, $"{node.Id}: commit {node.Core.Commit}\n");
         }
 
         if (output.SnapshotAccepted is { } installed)
         {
-            answer.Append(
+            response.Append(
                 CultureInfo.InvariantCulture,
                 $"{node.Id}: snapshot {(installed ? "installed" : "ignored")}\n"
             );
@@ -312,25 +312,25 @@ internal sealed class Transcript
 
         if (before.SnapshotNeeded != node.SnapshotNeeded)
         {
-            answer.Append(
+            response.Append(
                 CultureInfo.InvariantCulture,
                 $"{node.Id}: {(node.SnapshotNeeded == 0 ? "needs no snapshot" : $"needs a snapshot at {node.SnapshotNeeded} or above")}\n"
             );
         }
 
-        foreach (IGrouping<ProposalRefusal, ProposalAnswer> group in output.Proposals.GroupBy(p => p.Refusal))
+        foreach (IGrouping<ProposalRefusal, ProposalResponse> group in output.Proposals.GroupBy(p => p.Refusal))
         {
             string places =
                 group.Key == ProposalRefusal.None ? $" from {group.First().Index}/{group.First().Term}" : "";
-            answer.Append(
+            response.Append(
                 CultureInfo.InvariantCulture,
                 $"{node.Id}: {group.Count()} {(group.Key == ProposalRefusal.None ? "appended" : group.Key)}{places}\n"
             );
         }
 
-        foreach (ReadAnswer read in output.Reads)
+        foreach (ReadResponse read in output.Reads)
         {
-            answer.Append(
+            response.Append(
                 CultureInfo.InvariantCulture,
                 $"{node.Id}: read {read.Context} {(read.Index < 0 ? "ask again" : $"index {read.Index}")}\n"
             );
@@ -338,7 +338,7 @@ internal sealed class Transcript
 
         if (output.ConfigurationAccepted is { } accepted)
         {
-            answer.Append(
+            response.Append(
                 CultureInfo.InvariantCulture,
                 $"{node.Id}: configuration {(accepted ? "appended" : "refused")}\n"
             );
@@ -346,7 +346,7 @@ internal sealed class Transcript
     }
 
     private void Status(CoreNode n) =>
-        answer.Append(
+        response.Append(
             CultureInfo.InvariantCulture,
             $"{n.Id}: {n.Core.Role} t{n.Core.Term} leader {n.Core.Leader} commit {n.Core.Commit} last {n.Log.LastIndex} durable {n.Log.DurableIndex} configuration {n.Core.Configurations[^1].Index}{(n.Log.BaseIndex > 0 ? $" base {n.Log.BaseIndex}/{n.Log.TermAt(n.Log.BaseIndex)}" : "")}{(n.Core.RetainFrom < long.MaxValue ? $" keeps from {n.Core.RetainFrom}" : "")}\n"
         );

@@ -21,8 +21,8 @@ public sealed class PeerMemoryTests
             Is.EqualTo((true, false)),
             "news once"
         );
-        Assert.That(memory.Judge(Hello(starts: 1, process: 10)), Is.Null, "the other lane of the same process");
-        Assert.That(memory.Judge(Hello(starts: 2, process: 11)), Is.Null);
+        Assert.That(memory.Validate(Hello(starts: 1, process: 10)), Is.Null, "the other channel of the same process");
+        Assert.That(memory.Validate(Hello(starts: 2, process: 11)), Is.Null);
     }
 
     [TestCase(4UL, 99UL, "started 4 times, and it has been started 5 times: it is an old copy")]
@@ -31,7 +31,7 @@ public sealed class PeerMemoryTests
     {
         PeerMemory memory = new();
         _ = memory.Learn(Hello(starts: 5, process: 10));
-        Assert.That(memory.Judge(Hello(starts, process)), Does.Contain(says));
+        Assert.That(memory.Validate(Hello(starts, process)), Does.Contain(says));
     }
 
     /// <summary>
@@ -44,16 +44,16 @@ public sealed class PeerMemoryTests
         PeerMemory memory = new();
         _ = memory.Learn(Hello(starts: 5, process: 15));
         Assert.That(
-            memory.Judge(Hello(starts: 7, process: 97) with { Earlier = [96, 95, 94, 13, 12, 11] }),
+            memory.Validate(Hello(starts: 7, process: 97) with { Earlier = [96, 95, 94, 13, 12, 11] }),
             Does.Contain("started 7 times, but start 5 was not the one that was met here: it is an old copy")
         );
         Assert.That(
-            memory.Judge(Hello(starts: 7, process: 17) with { Earlier = [16, 15, 14, 13, 12, 11] }),
+            memory.Validate(Hello(starts: 7, process: 17) with { Earlier = [16, 15, 14, 13, 12, 11] }),
             Is.Null,
             "its own later start"
         );
         Assert.That(
-            memory.Judge(Hello(starts: 6, process: 16) with { Earlier = [15, 14, 13, 12, 11] }),
+            memory.Validate(Hello(starts: 6, process: 16) with { Earlier = [15, 14, 13, 12, 11] }),
             Is.Null,
             "the next one"
         );
@@ -66,12 +66,12 @@ public sealed class PeerMemoryTests
         _ = memory.Learn(Hello(starts: 5, process: 15));
         ulong[] foreign = [.. Enumerable.Range(0, StartCount.MaxEarlier).Select(i => 1000 - (ulong)i)];
         Assert.That(
-            memory.Judge(Hello(starts: 5 + StartCount.MaxEarlier, process: 1001) with { Earlier = foreign }),
+            memory.Validate(Hello(starts: 5 + StartCount.MaxEarlier, process: 1001) with { Earlier = foreign }),
             Is.Not.Null,
             "the last that is listed"
         );
         Assert.That(
-            memory.Judge(Hello(starts: 6 + StartCount.MaxEarlier, process: 1001) with { Earlier = foreign }),
+            memory.Validate(Hello(starts: 6 + StartCount.MaxEarlier, process: 1001) with { Earlier = foreign }),
             Is.Null,
             "decision 0011 says so"
         );
@@ -86,18 +86,18 @@ public sealed class PeerMemoryTests
         _ = memory.Acknowledged(new MemberId(1), 70);
         _ = memory.Acknowledged(new MemberId(1), 60);
         Assert.That(
-            memory.Judge(Hello(starts: 1, process: 10, lastIndex: 60)),
+            memory.Validate(Hello(starts: 1, process: 10, lastIndex: 60)),
             Is.Null,
             "a running process may not have said yet what it has acknowledged since"
         );
-        Assert.That(memory.Judge(Hello(starts: 2, process: 11, lastIndex: 70)), Is.Null);
+        Assert.That(memory.Validate(Hello(starts: 2, process: 11, lastIndex: 70)), Is.Null);
         Assert.That(
-            memory.Judge(Hello(starts: 2, process: 11, lastIndex: 69)),
+            memory.Validate(Hello(starts: 2, process: 11, lastIndex: 69)),
             Does.Contain("ends at entry 69, and it had acknowledged entry 70")
         );
         _ = memory.Learn(Hello(starts: 2, process: 11, lastIndex: 80));
         Assert.That(
-            memory.Judge(Hello(starts: 3, process: 12, lastIndex: 69)),
+            memory.Validate(Hello(starts: 3, process: 12, lastIndex: 69)),
             Is.Not.Null,
             "a restart does not wipe it out"
         );
@@ -109,7 +109,7 @@ public sealed class PeerMemoryTests
         PeerMemory memory = new();
         _ = memory.Learn(Hello(starts: 5, process: 10));
         Assert.That(
-            memory.Judge(Hello(starts: 1, process: 11) with { Incarnation = 8 }),
+            memory.Validate(Hello(starts: 1, process: 11) with { Incarnation = 8 }),
             Is.Null,
             "the incarnation is judged elsewhere"
         );
@@ -122,7 +122,7 @@ public sealed class PeerMemoryTests
         _ = memory.Learn(Hello(starts: 5, process: 10));
         Assert.That((memory.Forgot(new MemberId(1)), memory.Forgot(new MemberId(1))), Is.EqualTo((true, false)));
         Assert.That(
-            memory.Judge(Hello(starts: 6, process: 11, lastIndex: 1_000_000)),
+            memory.Validate(Hello(starts: 6, process: 11, lastIndex: 1_000_000)),
             Does.Contain("refused entries that it had acknowledged")
         );
     }
@@ -173,7 +173,7 @@ public sealed class PeerMemoryTests
     private static PeerHello Hello(ulong starts, ulong process, long lastIndex = 0) =>
         new()
         {
-            Lane = LaneKind.Control,
+            Channel = ChannelKind.Control,
             TokenHash = 1,
             ClusterId = 1,
             Proposal = 0,

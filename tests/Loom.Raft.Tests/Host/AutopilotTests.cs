@@ -51,7 +51,7 @@ public sealed class AutopilotTests
         );
     }
 
-    private static RealCluster Create(TimeSpan patience) =>
+    private static RealCluster Create(TimeSpan timeout) =>
         new(
             ("east", MemberRole.Voter),
             ("west", MemberRole.Voter),
@@ -59,7 +59,7 @@ public sealed class AutopilotTests
             ("spare", MemberRole.Standby)
         )
         {
-            Change = options => options.AutopilotPatience = patience,
+            Change = options => options.AutopilotFailoverDelay = timeout,
         };
 
     private static async Task RolesAsync(

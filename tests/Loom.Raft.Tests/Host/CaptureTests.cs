@@ -78,9 +78,9 @@ public sealed class CaptureTests
         };
         Task<ProposalResult> write = cluster["alone"].ProposeAsync(new byte[] { 2 }).AsTask();
         applying.Wait();
-        using CancellationTokenSource patience = new(50);
+        using CancellationTokenSource timeout = new(50);
         Assert.That(
-            (await RealCluster.Thrown(() => cluster["alone"].CaptureSnapshotAsync(patience.Token).AsTask())).Code,
+            (await RealCluster.Thrown(() => cluster["alone"].CaptureSnapshotAsync(timeout.Token).AsTask())).Code,
             Is.EqualTo(RaftErrorCode.DeadlineExceeded)
         );
         cluster.Machine("alone").OnApply = null;

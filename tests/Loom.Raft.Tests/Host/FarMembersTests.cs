@@ -29,13 +29,13 @@ public sealed class FarMembersTests
 
         foreach (string name in (string[])[leader == "east" ? "west" : "east", "spare"])
         {
-            Assert.That(await AnswersFirstAsync(cluster[name], cluster[leader]), name);
+            Assert.That(await RespondsFirstAsync(cluster[name], cluster[leader]), name);
         }
 
         await cluster.AssertEqualAsync();
     }
 
-    private static async Task<bool> AnswersFirstAsync(RaftNode member, RaftNode leader)
+    private static async Task<bool> RespondsFirstAsync(RaftNode member, RaftNode leader)
     {
         for (int i = 0; i < Attempts; i++)
         {

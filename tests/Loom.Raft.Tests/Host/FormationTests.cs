@@ -17,15 +17,15 @@ public sealed class FormationTests
         await using RealCluster cluster = RealCluster.OfThree();
         using ReplicaHost host = new(RaftNode.SettingsFor(cluster.Options("east"), 7), new ListMachine());
         host.Start(CancellationToken.None);
-        ((IPeerEvents)host).Failed(new InvalidOperationException("the thread of a lane"));
+        ((IPeerEvents)host).Failed(new InvalidOperationException("the thread of a channel"));
         Assert.That(
             () => (host.Status().Role, host.Status().Failure),
-            Is.EqualTo((NodeRole.Failed, "the thread of a lane")).After(60_000, 5)
+            Is.EqualTo((NodeRole.Failed, "the thread of a channel")).After(60_000, 5)
         );
     }
 
     /// <summary>
-    /// Goal: a call is not refused for a cluster that has formed. Method: the call's patience for it (1.5 s) ends while
+    /// Goal: a call is not refused for a cluster that has formed. Method: the call's timeout for it (1.5 s) ends while
     /// this member opens its state.
     /// </summary>
     [Test]
@@ -99,7 +99,7 @@ public sealed class FormationTests
                 HostSettings settings = RaftNode.SettingsFor(cluster.Options(member.Name), (ulong)nodes.Count + 7);
                 settings = settings with
                 {
-                    Lanes = settings.Lanes with { BackOffFirst = 30_000_000_000, BackOffMost = 60_000_000_000 },
+                    Channels = settings.Channels with { BackOffFirst = 30_000_000_000, BackOffMost = 60_000_000_000 },
                     ListenTime = TimeSpan.FromMilliseconds(200),
                 };
                 nodes.Add(await RaftNode.OpenAsync(settings, new ListMachine()));

@@ -1,7 +1,7 @@
 namespace Loom.Raft.Tests.Host;
 
 /// <summary>
-/// The smallest machine: remembers every payload, in order. Its answer is the number of payloads so far. With a
+/// The smallest machine: remembers every payload, in order. Its response is the number of payloads so far. With a
 /// <see cref="ListDisk"/> its checkpoints outlive it; without, its state is replayed.
 /// </summary>
 internal sealed class ListMachine(ListDisk? disk = null) : IReplicatedStateMachine

@@ -46,7 +46,7 @@ public sealed class LoopTurnTests
     public void A_caller_wakes_the_loop_only_if_no_step_is_coming([Values] bool isStepComing)
     {
         Signal own = new();
-        CallerEntrance entrance = new(own, new Inbox(own)) { IsStepComing = isStepComing };
+        CallQueue entrance = new(own, new Inbox(own)) { IsStepComing = isStepComing };
 
         Assert.That(entrance.TryEnter(new HandOver(default), 0));
         Assert.That(own.Wait(0), Is.Not.EqualTo(isStepComing));
@@ -56,7 +56,7 @@ public sealed class LoopTurnTests
     [Test]
     public void A_call_that_has_just_missed_its_step_gets_another_one()
     {
-        CallerEntrance entrance = new(wake, inbox) { IsStepComing = true };
+        CallQueue entrance = new(wake, inbox) { IsStepComing = true };
         Thread loop = StartLoop(() =>
         {
             Step();

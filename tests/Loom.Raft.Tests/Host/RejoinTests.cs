@@ -127,9 +127,9 @@ public sealed class RejoinTests
         Assert.That((emptied.Status.Role, emptied.Status.ClusterId), Is.EqualTo((NodeRole.Forming, 0UL)));
         RaftException refused = await RealCluster.Thrown(async () => await emptied.ProposeAsync("y"u8.ToArray()));
         Assert.That((refused.Code, refused.Outcome), Is.EqualTo((RaftErrorCode.NoQuorum, WriteOutcome.NotApplied)));
-        using CancellationTokenSource patience = new(1500);
+        using CancellationTokenSource timeout = new(1500);
         Assert.That(
-            async () => await cluster[left].ProposeAsync("x"u8.ToArray(), patience.Token),
+            async () => await cluster[left].ProposeAsync("x"u8.ToArray(), timeout.Token),
             Throws.InstanceOf<RaftException>()
         );
         await cluster.StartAsync(other);

@@ -11,7 +11,7 @@ internal sealed class RaftNodeOptionsTests
     {
         List<string> differences = OptionProperties.Differences<RaftNodeOptions>(
             OptionProperties.In(typeof(RaftOptionTable)),
-            options => options.Faults()
+            options => options.Errors()
         );
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
     }

@@ -131,7 +131,7 @@ public sealed class ProposerTests
             20,
             1,
             inquiry,
-            new SessionAnswers(
+            new SessionResponses(
                 [new SessionDecision(SessionVerdict.Repeat, new Outcome(0, 0, 7, 1)), null, null, null],
                 0
             )
@@ -168,7 +168,7 @@ public sealed class ProposerTests
             inquiry.Opening,
             Is.EqualTo(new SessionOwner(Self, 33, (ulong)Envelope.ReadHeader(opening.Body.Span).Id.Sequence))
         );
-        proposer.OnJump(20, 1, inquiry, new SessionAnswers([], 15));
+        proposer.OnJump(20, 1, inquiry, new SessionResponses([], 15));
         Assert.That(proposer.Session, Is.EqualTo(15));
         Pump();
         ProposalItem write = Items().Single();
@@ -189,10 +189,10 @@ public sealed class ProposerTests
         ProposalRequest refused = Submit(2);
         Pump();
         List<ProposalItem> items = Items();
-        proposer.OnReceipt(0, new ProposalAnswer(items[1].Tag, ProposalRefusal.NotLeader, 0, 0));
+        proposer.OnReceipt(0, new ProposalResponse(items[1].Tag, ProposalRefusal.NotLeader, 0, 0));
         SessionInquiry inquiry = proposer.Inquire();
         SessionDecision expired = new(SessionVerdict.SessionExpired);
-        proposer.OnJump(20, 1, inquiry, new SessionAnswers([expired, expired], 0));
+        proposer.OnJump(20, 1, inquiry, new SessionResponses([expired, expired], 0));
         Assert.That(
             (done.Single().Request, done[0].Error, done[0].Known),
             Is.EqualTo((open, RaftErrorCode.OutcomeLost, WriteOutcome.Unknown))
@@ -284,13 +284,13 @@ public sealed class ProposerTests
         ProposalRequest request = Submit(1);
         Pump();
         ProposalItem item = Items().Single();
-        proposer.OnReceipt(0, new ProposalAnswer(item.Tag, ProposalRefusal.NotLeader, 0, 0));
+        proposer.OnReceipt(0, new ProposalResponse(item.Tag, ProposalRefusal.NotLeader, 0, 0));
         Pump();
         Assert.That(Items(), Is.Empty, "after a pause");
         proposer.Sweep(proposer.SweepAt, RaftErrorCode.DeadlineExceeded);
         Pump();
         item = Items().Single();
-        proposer.OnReceipt(0, new ProposalAnswer(item.Tag, ProposalRefusal.Transferring, 0, 0));
+        proposer.OnReceipt(0, new ProposalResponse(item.Tag, ProposalRefusal.Transferring, 0, 0));
         proposer.Abandon(request);
         Assert.That(done.Single().Known, Is.EqualTo(WriteOutcome.NotApplied));
         Assert.That(proposer.Unsettled, Is.Zero);
@@ -304,7 +304,7 @@ public sealed class ProposerTests
         Submit(2);
         Pump();
         List<ProposalItem> items = Items();
-        proposer.OnReceipt(0, new ProposalAnswer(items[0].Tag, ProposalRefusal.Overloaded, 0, 0));
+        proposer.OnReceipt(0, new ProposalResponse(items[0].Tag, ProposalRefusal.Overloaded, 0, 0));
         Assert.That(
             (done.Single().Error, done.Single().Known),
             Is.EqualTo((RaftErrorCode.Overloaded, WriteOutcome.NotApplied))
@@ -312,7 +312,7 @@ public sealed class ProposerTests
 
         proposer.OnLeaderChanged();
         Pump();
-        proposer.OnReceipt(0, new ProposalAnswer(Items().Single().Tag, ProposalRefusal.Overloaded, 0, 0));
+        proposer.OnReceipt(0, new ProposalResponse(Items().Single().Tag, ProposalRefusal.Overloaded, 0, 0));
         Assert.That(done, Has.Count.EqualTo(1), "its first attempt has no receipt");
     }
 
@@ -343,8 +343,8 @@ public sealed class ProposerTests
         Submit(1);
         Pump();
         Items();
-        proposer.OnReceipt(0, new ProposalAnswer(17, ProposalRefusal.NotLeader, 0, 0));
-        proposer.OnReceipt(0, new ProposalAnswer(17, ProposalRefusal.None, 5, 5));
+        proposer.OnReceipt(0, new ProposalResponse(17, ProposalRefusal.NotLeader, 0, 0));
+        proposer.OnReceipt(0, new ProposalResponse(17, ProposalRefusal.None, 5, 5));
         Assert.That(proposer.Unsettled, Is.EqualTo(1));
     }
 
@@ -379,7 +379,7 @@ public sealed class ProposerTests
     }
 
     private void Receipt(ProposalItem item, long index, long term) =>
-        proposer.OnReceipt(0, new ProposalAnswer(item.Tag, ProposalRefusal.None, index, term));
+        proposer.OnReceipt(0, new ProposalResponse(item.Tag, ProposalRefusal.None, index, term));
 
     private void Applied(long index, ProposalItem item) => Refused(index, item, ApplyVerdict.Applied);
 

@@ -21,9 +21,9 @@ public sealed class DivergenceTests
         Divergence seen = new(A);
         seen.Add(0, A, 64, 7);
         seen.Add(0, B, 64, 5);
-        Assert.That(seen.Judge(0, Three), Is.EqualTo(DivergenceVerdict.None), "one against one: the third decides");
+        Assert.That(seen.Validate(0, Three), Is.EqualTo(DivergenceVerdict.None), "one against one: the third decides");
         seen.Add(0, C, 64, 5);
-        Assert.That((seen.Judge(0, Three), seen.FoundAt), Is.EqualTo((DivergenceVerdict.Here, 64L)));
+        Assert.That((seen.Validate(0, Three), seen.FoundAt), Is.EqualTo((DivergenceVerdict.Here, 64L)));
     }
 
     [Test]
@@ -33,7 +33,7 @@ public sealed class DivergenceTests
         seen.Add(0, A, 64, 7);
         seen.Add(0, B, 64, 5);
         seen.Add(0, C, 64, 7);
-        Assert.That(seen.Judge(Divergence.Patience * 2, Three), Is.EqualTo(DivergenceVerdict.None));
+        Assert.That(seen.Validate(Divergence.Timeout * 2, Three), Is.EqualTo(DivergenceVerdict.None));
         Assert.That(seen.Deadline, Is.EqualTo(long.MaxValue), "the round is settled and forgotten");
     }
 
@@ -45,9 +45,9 @@ public sealed class DivergenceTests
         seen.Add(0, A, 64, 7);
         seen.Add(0, B, 64, 5);
         seen.Add(0, C, 64, 5);
-        Assert.That(seen.Judge(0, [A, B, C, D]), Is.EqualTo(DivergenceVerdict.None));
+        Assert.That(seen.Validate(0, [A, B, C, D]), Is.EqualTo(DivergenceVerdict.None));
         seen.Add(0, D, 64, 7);
-        Assert.That(seen.Judge(0, [A, B, C, D]), Is.EqualTo(DivergenceVerdict.Undecided), "two against two");
+        Assert.That(seen.Validate(0, [A, B, C, D]), Is.EqualTo(DivergenceVerdict.Undecided), "two against two");
     }
 
     [Test]
@@ -56,10 +56,10 @@ public sealed class DivergenceTests
         Divergence seen = new(A);
         seen.Add(0, A, 64, 7);
         seen.Add(5, B, 64, 5);
-        Assert.That(seen.Judge(Divergence.Patience, Three), Is.EqualTo(DivergenceVerdict.None));
-        Assert.That(seen.Deadline, Is.EqualTo(Divergence.Patience + 5));
+        Assert.That(seen.Validate(Divergence.Timeout, Three), Is.EqualTo(DivergenceVerdict.None));
+        Assert.That(seen.Deadline, Is.EqualTo(Divergence.Timeout + 5));
         Assert.That(
-            (seen.Judge(Divergence.Patience + 5, Three), seen.FoundAt),
+            (seen.Validate(Divergence.Timeout + 5, Three), seen.FoundAt),
             Is.EqualTo((DivergenceVerdict.Undecided, 64L))
         );
     }
@@ -71,14 +71,14 @@ public sealed class DivergenceTests
         seen.Add(0, A, 64, 7);
         seen.Add(0, B, 64, 5);
         Assert.That(
-            (seen.Judge(Divergence.Patience, Three), seen.AgreedAt),
+            (seen.Validate(Divergence.Timeout, Three), seen.AgreedAt),
             Is.EqualTo((DivergenceVerdict.Undecided, 0L))
         );
         seen.Add(0, A, 128, 9);
-        seen.Judge(0, Three);
+        seen.Validate(0, Three);
         Assert.That(seen.AgreedAt, Is.Zero, "this replica alone");
         seen.Add(0, C, 128, 9);
-        seen.Judge(0, Three);
+        seen.Validate(0, Three);
         Assert.That(seen.AgreedAt, Is.EqualTo(128));
     }
 
@@ -88,7 +88,7 @@ public sealed class DivergenceTests
         Divergence seen = new(A);
         seen.Add(0, A, 64, 7);
         seen.Add(0, B, 64, 5);
-        Assert.That(seen.Judge(0, [A, B]), Is.EqualTo(DivergenceVerdict.Undecided));
+        Assert.That(seen.Validate(0, [A, B]), Is.EqualTo(DivergenceVerdict.Undecided));
     }
 
     [Test]
@@ -97,7 +97,7 @@ public sealed class DivergenceTests
         Divergence seen = new(A);
         seen.Add(0, A, 64, 7);
         seen.Add(0, D, 64, 5);
-        Assert.That(seen.Judge(Divergence.Patience * 2, Three), Is.EqualTo(DivergenceVerdict.None));
+        Assert.That(seen.Validate(Divergence.Timeout * 2, Three), Is.EqualTo(DivergenceVerdict.None));
         for (int i = 2; i < 200; i++)
         {
             seen.Add(0, A, 64 * i, 7);
@@ -106,7 +106,7 @@ public sealed class DivergenceTests
         seen.Add(0, B, 64, 5);
         seen.Add(0, C, 64, 5);
         Assert.That(
-            seen.Judge(0, Three),
+            seen.Validate(0, Three),
             Is.EqualTo(DivergenceVerdict.None),
             "this replica's own report of it is long gone"
         );

@@ -36,7 +36,7 @@ public sealed class ReadBarrierTests
         ReadRequest late = Ask();
         Assert.That(barrier.NextRound(0), Is.Zero, "one round at a time");
 
-        barrier.OnAnswer(0, new ReadAnswer(1, 10), applied: 10);
+        barrier.OnResponse(0, new ReadResponse(1, 10), applied: 10);
         Assert.That(
             done.Select(d => d.Request),
             Is.EqualTo(new[] { first, second }),
@@ -44,7 +44,7 @@ public sealed class ReadBarrierTests
         );
 
         Assert.That(barrier.NextRound(0), Is.EqualTo(2));
-        barrier.OnAnswer(0, new ReadAnswer(2, 12), applied: 10);
+        barrier.OnResponse(0, new ReadResponse(2, 12), applied: 10);
         Assert.That(done, Has.Count.EqualTo(2), "12 is not applied");
         barrier.OnApplied(11);
         Assert.That(done, Has.Count.EqualTo(2));
@@ -57,14 +57,14 @@ public sealed class ReadBarrierTests
     {
         ReadRequest request = Ask();
         Assert.That(barrier.NextRound(0), Is.EqualTo(1));
-        barrier.OnAnswer(0, new ReadAnswer(1, -1), 0);
+        barrier.OnResponse(0, new ReadResponse(1, -1), 0);
         Assert.That(barrier.NextRound(0), Is.Zero, "after a pause");
         long again = barrier.SweepAt;
         ReadRequest later = Ask();
         Assert.That(barrier.NextRound(again), Is.EqualTo(2));
-        barrier.OnAnswer(again, new ReadAnswer(1, 5), 5);
+        barrier.OnResponse(again, new ReadResponse(1, 5), 5);
         Assert.That(done.Single(), Is.EqualTo(new ReadCompletion(request, 0, 5)));
-        barrier.OnAnswer(again, new ReadAnswer(2, 7), 7);
+        barrier.OnResponse(again, new ReadResponse(2, 7), 7);
         Assert.That(done.Skip(1).Single(), Is.EqualTo(new ReadCompletion(later, 0, 7)));
     }
 
@@ -84,7 +84,7 @@ public sealed class ReadBarrierTests
         Ask();
         barrier.NextRound(0);
         barrier.OnLeaderChanged(3);
-        barrier.OnAnswer(3, new ReadAnswer(1, 5), 5);
+        barrier.OnResponse(3, new ReadResponse(1, 5), 5);
         Assert.That(done, Is.Empty);
         Assert.That(barrier.NextRound(3), Is.EqualTo(2));
     }
@@ -102,7 +102,7 @@ public sealed class ReadBarrierTests
         barrier.NextRound(0);
         barrier.Abandon(abandoned);
         barrier.Abandon(abandoned);
-        barrier.OnAnswer(0, new ReadAnswer(1, 9), applied: 1);
+        barrier.OnResponse(0, new ReadResponse(1, 9), applied: 1);
         barrier.Sweep(100, RaftErrorCode.DeadlineExceeded);
         Assert.That(done.Skip(1).Select(d => d.Request), Is.EqualTo(new[] { abandoned, slow }));
         barrier.OnApplied(9);

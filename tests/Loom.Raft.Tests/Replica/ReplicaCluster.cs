@@ -226,8 +226,8 @@ internal sealed class ReplicaCluster
         {
             cut.Add((node.Number, other.Number));
             cut.Add((other.Number, node.Number));
-            node.Handle(new PeerDisconnected(other.Id, PeerLane.Forward));
-            other.Handle(new PeerDisconnected(node.Id, PeerLane.Forward));
+            node.Handle(new PeerDisconnected(other.Id, PeerChannel.Forward));
+            other.Handle(new PeerDisconnected(node.Id, PeerChannel.Forward));
         }
     }
 
@@ -237,7 +237,7 @@ internal sealed class ReplicaCluster
         foreach ((ReplicaNode from, ReplicaNode to) in ((ReplicaNode, ReplicaNode)[])[(one, other), (other, one)])
         {
             cut.Add((from.Number, to.Number));
-            from.Handle(new PeerDisconnected(to.Id, PeerLane.Forward));
+            from.Handle(new PeerDisconnected(to.Id, PeerChannel.Forward));
         }
     }
 
@@ -266,7 +266,7 @@ internal sealed class ReplicaCluster
         node.Alive = false;
         foreach (ReplicaNode other in Nodes.Where(n => n.Alive))
         {
-            other.Handle(new PeerDisconnected(node.Id, PeerLane.Forward));
+            other.Handle(new PeerDisconnected(node.Id, PeerChannel.Forward));
             other.Handle(new PeerDied(node.Id));
         }
     }
@@ -287,12 +287,12 @@ internal sealed class ReplicaCluster
     {
         foreach (ReplicaNode other in Nodes.Where(n => n != node && n.Alive && node.Alive))
         {
-            node.Handle(new PeerConnected(other.Id, PeerLane.Forward));
+            node.Handle(new PeerConnected(other.Id, PeerChannel.Forward));
         }
     }
 }
 
-/// <summary>One member with the driver's duties: disk, applier, clock.</summary>
+/// <summary>One member with the driver's tasks: disk, applier, clock.</summary>
 internal sealed class ReplicaNode
 {
     private readonly ReplicaCluster cluster;

@@ -109,7 +109,7 @@ public sealed class ReplicaSnapshotTests
     /// its source.
     /// </summary>
     [Test]
-    public void No_state_is_judged_while_it_is_switched()
+    public void No_state_is_checked_while_it_is_switched()
     {
         ReplicaCluster cluster = Cutting();
         ReplicaNode away = Away(cluster);

@@ -241,7 +241,7 @@ public sealed class ReplicaTests
         cluster.Heal();
         foreach (ReplicaNode other in cluster.Nodes)
         {
-            old.Handle(new PeerDisconnected(other.Id, PeerLane.Forward));
+            old.Handle(new PeerDisconnected(other.Id, PeerChannel.Forward));
         }
 
         cluster.Until(() => old.CompletionOf(request) is not null);

@@ -16,12 +16,14 @@ public sealed class SlowReadTests
         ReplicaNode follower = cluster.Follower;
         cluster.Lose = (_, _, sent) =>
         {
-            if (sent is not Raft.Consensus.Message { Kind: Raft.Consensus.MessageKind.ReadIndexResponse } answer)
+            if (sent is not Raft.Consensus.Message { Kind: Raft.Consensus.MessageKind.ReadIndexResponse } response)
             {
                 return false;
             }
 
-            cluster.Schedule(milliseconds * ReplicaCluster.Millisecond, () => follower.Handle(new PeerMessage(answer)));
+            cluster.Schedule(milliseconds * ReplicaCluster.Millisecond, () =>
+                follower.Handle(new PeerMessage(response))
+            );
             return true;
         };
 

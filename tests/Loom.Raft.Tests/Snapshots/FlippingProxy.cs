@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace Loom.Raft.Tests.Snapshots;
 
 /// <summary>
-/// Forwards connections to a port and flips one bit of the answer, once, at a given byte of the first connection whose
+/// Forwards connections to a port and flips one bit of the response, once, at a given byte of the first connection whose
 /// answer is that long.
 /// </summary>
 internal sealed class FlippingProxy : IDisposable

@@ -90,7 +90,7 @@ public sealed class SnapshotManifestCodecTests
     }
 
     /// <summary>
-    /// Random bytes, and valid ones changed and given a valid checksum again: an answer or an InvalidDataException, and
+    /// Random bytes, and valid ones changed and given a valid checksum again: a response or an InvalidDataException, and
     /// no more memory than a small multiple of the input.
     /// </summary>
     [Test]

@@ -59,7 +59,7 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
         fetching.Start();
     }
 
-    public LaneEvents Events { get; } = new();
+    public ChannelEvents Events { get; } = new();
 
     public SnapshotSender Source { get; }
 
@@ -130,7 +130,7 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
                 t.Id,
                 t.Datacenter == datacenter,
                 t.Id == Leader,
-                transport.IsUp(t.Id, LaneKind.Control),
+                transport.IsUp(t.Id, ChannelKind.Control),
                 transport.StatusOf(t.Id).Rtt
             )),
         ];
@@ -154,7 +154,7 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
     public void WaitUntilUp()
     {
         long until = MonotonicClock.Nanoseconds + 60_000_000_000;
-        while (!targets.All(t => transport.IsUp(t.Id, LaneKind.Control)))
+        while (!targets.All(t => transport.IsUp(t.Id, ChannelKind.Control)))
         {
             if (MonotonicClock.Nanoseconds > until)
             {
@@ -202,7 +202,11 @@ internal sealed class TransferMember : ISnapshotOrigin, ISnapshotNeed, IDisposab
             [url],
             new Dictionary<string, TimeSpan>(),
             id.Value,
-            LaneTests.Context(Events, new LaneSettings { PingInterval = 50_000_000, SilenceLimit = 20_000_000_000 }, id)
+            ChannelTests.Context(
+                Events,
+                new ChannelSettings { PingInterval = 50_000_000, SilenceLimit = 20_000_000_000 },
+                id
+            )
         );
         opened.Start();
         return opened;

@@ -23,10 +23,10 @@ internal sealed class AutopilotRun
     private long now = Second;
 
     /// <param name="initial">The members. The first one leads.</param>
-    /// <param name="patience">Seconds until a silent voter gives its vote away.</param>
+    /// <param name="timeout">Seconds until a silent voter gives its vote away.</param>
     /// <param name="gap">Seconds until a silent member is taken for away.</param>
     /// <param name="level">The feature level of the cluster.</param>
-    public AutopilotRun(Configuration initial, int patience = 30, int gap = 1, int level = FeatureLevel.Newest)
+    public AutopilotRun(Configuration initial, int timeout = 30, int gap = 1, int level = FeatureLevel.Newest)
     {
         this.gap = gap * Second;
         Current = initial with { FeatureLevel = level };
@@ -36,7 +36,7 @@ internal sealed class AutopilotRun
                 m => new PeerView(m.Id, End, End + 1, Second, 0, Replicating: true, NeedsSnapshot: false, Forgot: false)
             )
         );
-        autopilot = new Autopilot(patience * Second, members);
+        autopilot = new Autopilot(timeout * Second, members);
     }
 
     public Configuration Current { get; private set; }
@@ -106,7 +106,7 @@ internal sealed class AutopilotRun
                 peers[id] = peers[id] with { LastHeard = now };
             }
 
-            Look();
+            Tick();
         }
     }
 
@@ -122,9 +122,9 @@ internal sealed class AutopilotRun
         }
     }
 
-    private void Look()
+    private void Tick()
     {
-        members.Look(
+        members.Tick(
             Leader,
             [
                 .. peers
@@ -134,7 +134,7 @@ internal sealed class AutopilotRun
             End,
             now
         );
-        AutopilotAdvice advice = autopilot.Look(Current, IsSettled);
+        AutopilotAdvice advice = autopilot.Tick(Current, IsSettled);
         Reason = advice.Reason;
         if (advice.Change is not { } change)
         {

@@ -214,7 +214,7 @@ public sealed class AutopilotTests
     [Test]
     public void A_new_leader_takes_a_lost_datacenter_for_present_only_until_it_is_silent_for_long()
     {
-        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual), patience: 3, gap: 5);
+        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual), timeout: 3, gap: 5);
         run.Away(5, 6);
         run.Pass(10);
         Assert.That(run.Voters, Is.EqualTo("1 2 3 4 5"));

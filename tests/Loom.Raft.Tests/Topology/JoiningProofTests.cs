@@ -32,7 +32,7 @@ public sealed class JoiningProofTests
         Assert.That(Prove(Cluster("east west south"), Add("east"), new MemberId(1)).Wanted, Is.Not.Null);
 
     [Test]
-    public void A_change_that_is_asked_for_again_is_not_judged_again()
+    public void A_change_that_is_asked_for_again_is_not_checked_again()
     {
         Configuration added = new MembershipPlan(Cluster("east west south"), _ => true).Apply(Add("east")).Wanted!;
         Assert.That(Prove(added, Add("east")).Wanted, Is.Not.Null);

@@ -26,7 +26,7 @@ public sealed class PromotionTests
 
     [Test]
     public void A_member_that_is_ready_does_not_wait_for_ever() =>
-        Assert.That(Next("1v 2j 3j", "2:6000", Now - Promotion.Patience), Is.EqualTo("1v 2v 3j"));
+        Assert.That(Next("1v 2j 3j", "2:6000", Now - Promotion.Timeout), Is.EqualTo("1v 2v 3j"));
 
     [Test]
     public void A_member_that_is_silent_now_is_not_promoted() =>

@@ -92,11 +92,11 @@ public sealed class QuorumSpreadTests
         Promotion
             .Next(
                 new ConfigurationAt(1, current),
-                [.. current.Members.Select(m => new PeerView(m.Id, 1, 2, Promotion.Patience, 0, true, false, false))],
+                [.. current.Members.Select(m => new PeerView(m.Id, 1, 2, Promotion.Timeout, 0, true, false, false))],
                 lastIndex: 1,
                 readySince: 0,
                 electionTimeout: 1,
-                now: Promotion.Patience
+                now: Promotion.Timeout
             )
             ?.Configuration;
 

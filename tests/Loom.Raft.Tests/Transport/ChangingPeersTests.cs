@@ -11,27 +11,27 @@ public sealed class ChangingPeersTests
     private readonly int[] ports = FreePorts.Take(3);
 
     [Test]
-    public void A_peer_that_is_added_gets_lanes_and_one_that_is_removed_loses_them()
+    public void A_peer_that_is_added_gets_channels_and_one_that_is_removed_loses_them()
     {
         using PeerTransport first = Open(0, 1),
             second = Open(1, 0),
             third = Open(2, 0);
-        WaitFor(() => first.IsUp(Ids[1], LaneKind.Control) && !first.IsUp(Ids[2], LaneKind.Control));
+        WaitFor(() => first.IsUp(Ids[1], ChannelKind.Control) && !first.IsUp(Ids[2], ChannelKind.Control));
         first.Reconcile([Target(1), Target(2)]);
         WaitFor(() =>
-            first.IsUp(Ids[2], LaneKind.Control)
-            && first.IsUp(Ids[2], LaneKind.Forward)
-            && third.IsUp(Ids[0], LaneKind.Control)
+            first.IsUp(Ids[2], ChannelKind.Control)
+            && first.IsUp(Ids[2], ChannelKind.Forward)
+            && third.IsUp(Ids[0], ChannelKind.Control)
         );
         first.Reconcile([Target(2)]);
-        WaitFor(() => !second.IsUp(Ids[0], LaneKind.Control));
+        WaitFor(() => !second.IsUp(Ids[0], ChannelKind.Control));
         Assert.That(
-            (first.IsUp(Ids[1], LaneKind.Control), first.IsUp(Ids[2], LaneKind.Control)),
+            (first.IsUp(Ids[1], ChannelKind.Control), first.IsUp(Ids[2], ChannelKind.Control)),
             Is.EqualTo((false, true)),
             "who stays keeps its connections"
         );
         first.Reconcile([Target(1), Target(2)]);
-        WaitFor(() => first.IsUp(Ids[1], LaneKind.Control) && second.IsUp(Ids[0], LaneKind.Control));
+        WaitFor(() => first.IsUp(Ids[1], ChannelKind.Control) && second.IsUp(Ids[0], ChannelKind.Control));
     }
 
     [Test]
@@ -40,7 +40,7 @@ public sealed class ChangingPeersTests
         using PeerTransport first = Open(0, 1),
             moved = Open(2, Ids[1], 0);
         first.Reconcile([new PeerTarget(Ids[1], "m2", "dc", [Url(2)])]);
-        WaitFor(() => first.IsUp(Ids[1], LaneKind.Control) && moved.IsUp(Ids[0], LaneKind.Control));
+        WaitFor(() => first.IsUp(Ids[1], ChannelKind.Control) && moved.IsUp(Ids[0], ChannelKind.Control));
     }
 
     /// <summary>
@@ -49,11 +49,11 @@ public sealed class ChangingPeersTests
     [Test]
     public void An_address_that_cannot_be_used_is_that_peers_trouble_alone()
     {
-        LaneEvents events = new();
+        ChannelEvents events = new();
         using PeerTransport first = Open(0, Ids[0], events, 1),
             second = Open(1, 0);
         first.Reconcile([Target(1), new PeerTarget(Ids[2], "m3", "dc", ["not a url"])]);
-        WaitFor(() => first.IsUp(Ids[1], LaneKind.Control));
+        WaitFor(() => first.IsUp(Ids[1], ChannelKind.Control));
         Thread.Sleep(200);
         Assert.That(events.Failure, Is.Null);
     }
@@ -64,12 +64,12 @@ public sealed class ChangingPeersTests
 
     private PeerTarget Target(int place) => new(Ids[place], $"m{place + 1}", "dc", [Url(place)]);
 
-    private PeerTransport Open(int place, params int[] peers) => Open(place, Ids[place], new LaneEvents(), peers);
+    private PeerTransport Open(int place, params int[] peers) => Open(place, Ids[place], new ChannelEvents(), peers);
 
     private PeerTransport Open(int place, MemberId self, params int[] peers) =>
-        Open(place, self, new LaneEvents(), peers);
+        Open(place, self, new ChannelEvents(), peers);
 
-    private PeerTransport Open(int place, MemberId self, LaneEvents events, params int[] peers)
+    private PeerTransport Open(int place, MemberId self, ChannelEvents events, params int[] peers)
     {
         PeerTransport transport = new(
             self,
@@ -77,7 +77,7 @@ public sealed class ChangingPeersTests
             [Url(place)],
             new Dictionary<string, TimeSpan>(),
             self.Value,
-            LaneTests.Context(events, new LaneSettings(), self)
+            ChannelTests.Context(events, new ChannelSettings(), self)
         );
         transport.Start();
         return transport;

@@ -77,11 +77,18 @@ public sealed class CodecTests
                     ForwardReceipts receipts = new(
                         new MemberId(from),
                         new MemberId(to),
-                        [.. items.Select(i => new ProposalAnswer(i.Item1, ProposalRefusal.None, (long)i.Item1 / 2, 7))]
+                        [
+                            .. items.Select(i => new ProposalResponse(
+                                i.Item1,
+                                ProposalRefusal.None,
+                                (long)i.Item1 / 2,
+                                7
+                            )),
+                        ]
                     );
                     Assert.That(
-                        ((ForwardReceipts)ForwardCodec.Decode(Encoded(receipts))).Answers,
-                        Is.EqualTo(receipts.Answers)
+                        ((ForwardReceipts)ForwardCodec.Decode(Encoded(receipts))).Responses,
+                        Is.EqualTo(receipts.Responses)
                     );
                 },
                 iter: 500
@@ -170,7 +177,7 @@ public sealed class CodecTests
     }
 
     [Test]
-    public void Configurations_and_no_ops_do_not_enter_by_the_forward_lane() =>
+    public void Configurations_and_no_ops_do_not_enter_by_the_forward_channel() =>
         Assert.That(
             () =>
                 ForwardCodec.Decode(
@@ -223,7 +230,7 @@ public sealed class CodecTests
         }
         catch (WireException)
         {
-            // The one answer to nonsense.
+            // The one response to nonsense.
         }
     }
 

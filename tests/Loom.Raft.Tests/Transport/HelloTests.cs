@@ -8,7 +8,7 @@ namespace Loom.Raft.Tests.Transport;
 
 /// <summary>
 /// A hello is the one thing that a stranger may make this member read: what is in it is bounded when it is decoded, and
-/// judged without an exception.
+/// checked without an exception.
 /// </summary>
 public sealed class HelloTests
 {
@@ -63,9 +63,9 @@ public sealed class HelloTests
         );
     }
 
-    /// <summary>Formed and forming judges, bytes of a proposing and of a formed peer, changed at will.</summary>
+    /// <summary>Formed and forming checks, bytes of a proposing and of a formed peer, changed at will.</summary>
     [Test]
-    public void Whatever_decodes_is_judged_without_an_exception()
+    public void Whatever_decodes_is_checked_without_an_exception()
     {
         (FormingMember[] unformed, FormingMember[] formed) = (Trio(), Trio());
         FormingMember.Meet(formed);
@@ -73,8 +73,8 @@ public sealed class HelloTests
         PeerHello[] hellos =
         [
             Proposing(),
-            formed[1].Formation.Hello(formed[0].Id, LaneKind.Control),
-            unformed[1].Formation.Hello(unformed[0].Id, LaneKind.Forward),
+            formed[1].Formation.Hello(formed[0].Id, ChannelKind.Control),
+            unformed[1].Formation.Hello(unformed[0].Id, ChannelKind.Forward),
         ];
         int judged = 0;
         Gen.Select(Gen.Int[0, 2], Gen.Select(Gen.Int[0, 10_000], Gen.Byte).Array[0, 3])
@@ -96,12 +96,12 @@ public sealed class HelloTests
                         return;
                     }
                     judged++;
-                    foreach (FormingMember judge in new[] { unformed[0], formed[0] })
+                    foreach (FormingMember validator in new[] { unformed[0], formed[0] })
                     {
-                        HelloAnswer answer = judge.Formation.Judge(hello, out _);
-                        _ = judge.Formation.Answered(
+                        HelloResponse response = validator.Formation.Validate(hello, out _);
+                        _ = validator.Formation.Answered(
                             hello.From,
-                            answer with
+                            response with
                             {
                                 Self = hello,
                                 Verdict = HelloVerdict.Forming,
@@ -124,7 +124,7 @@ public sealed class HelloTests
         {
             formed[1].Boot();
         }
-        PeerHello hello = formed[1].Formation.Hello(formed[0].Id, LaneKind.Control);
+        PeerHello hello = formed[1].Formation.Hello(formed[0].Id, ChannelKind.Control);
         Assert.That(Decode(Encoded(hello)).Earlier, Is.EqualTo(hello.Earlier).And.Count.EqualTo(StartCount.MaxEarlier));
         byte[] tooMany = Encoded(hello with { Earlier = [.. hello.Earlier, 1] });
         Assert.That(
@@ -145,7 +145,7 @@ public sealed class HelloTests
         }
         Assert.That(all[1].Write());
         all[1].Say();
-        return all[1].Formation.Hello(all[0].Id, LaneKind.Control);
+        return all[1].Formation.Hello(all[0].Id, ChannelKind.Control);
     }
 
     private static FormingMember[] Trio() => [.. List.Select((m, i) => new FormingMember(m.Name, 11 + (ulong)i, List))];

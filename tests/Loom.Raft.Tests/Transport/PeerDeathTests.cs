@@ -20,8 +20,8 @@ public sealed class PeerDeathTests
     public void A_refused_knock_is_a_death()
     {
         using Life life = new();
-        life.Peer.AttachIncoming(LaneKind.Control, life.First);
-        life.Peer.DetachIncoming(LaneKind.Control, life.First);
+        life.Peer.AttachIncoming(ChannelKind.Control, life.First);
+        life.Peer.DetachIncoming(ChannelKind.Control, life.First);
         Assert.That(life.Events.Died, Has.Count.EqualTo(1));
     }
 
@@ -29,9 +29,9 @@ public sealed class PeerDeathTests
     public void A_refused_knock_is_no_death_once_the_successor_has_connected()
     {
         using Life life = new();
-        life.Peer.AttachIncoming(LaneKind.Control, life.First);
-        life.Urls.OnKnock = () => life.Peer.AttachIncoming(LaneKind.Control, life.Second);
-        life.Peer.DetachIncoming(LaneKind.Control, life.First);
+        life.Peer.AttachIncoming(ChannelKind.Control, life.First);
+        life.Urls.OnKnock = () => life.Peer.AttachIncoming(ChannelKind.Control, life.Second);
+        life.Peer.DetachIncoming(ChannelKind.Control, life.First);
         Assert.That(life.Events.Died, Is.Empty);
     }
 
@@ -45,11 +45,11 @@ public sealed class PeerDeathTests
             [life.Urls.Dialled],
             new Dictionary<string, TimeSpan>(),
             2,
-            LaneTests.Context(new LaneEvents(), new LaneSettings(), West)
+            ChannelTests.Context(new ChannelEvents(), new ChannelSettings(), West)
         );
         west.Start();
         life.Peer.Start();
-        SendingLane control = life.Peer.Lane(LaneKind.Control);
+        SendingChannel control = life.Peer.Channel(ChannelKind.Control);
         Assert.That(() => control.Current, Is.Not.Null.After(60_000, 2));
         Socket old = control.Current!;
         Socket? young = null;
@@ -59,8 +59,8 @@ public sealed class PeerDeathTests
             Assert.That(() => control.Current is { } now && now != old, Is.True.After(60_000, 2));
             young = control.Current;
         };
-        life.Peer.AttachIncoming(LaneKind.Control, life.First);
-        life.Peer.DetachIncoming(LaneKind.Control, life.First);
+        life.Peer.AttachIncoming(ChannelKind.Control, life.First);
+        life.Peer.DetachIncoming(ChannelKind.Control, life.First);
         Thread.Sleep(100);
         Assert.That(young, Is.Not.Null);
         Assert.That(control.Current, Is.SameAs(young), "the successor's connection stayed");
@@ -68,8 +68,8 @@ public sealed class PeerDeathTests
 
         // And the one that was there goes, when no other came.
         life.Urls.OnKnock = null;
-        life.Peer.AttachIncoming(LaneKind.Control, life.Second);
-        life.Peer.DetachIncoming(LaneKind.Control, life.Second);
+        life.Peer.AttachIncoming(ChannelKind.Control, life.Second);
+        life.Peer.DetachIncoming(ChannelKind.Control, life.Second);
         Assert.That(() => ReferenceEquals(control.Current, young), Is.False.After(60_000, 2));
         Assert.That(life.Events.Died, Has.Count.EqualTo(1));
     }
@@ -79,12 +79,12 @@ public sealed class PeerDeathTests
         public Life() =>
             Peer = new Peer(
                 new PeerTarget(West, "m2", "dc", Urls),
-                LaneTests.Context(Events, new LaneSettings(), East),
+                ChannelTests.Context(Events, new ChannelSettings(), East),
                 TimeSpan.Zero,
                 1
             );
 
-        public LaneEvents Events { get; } = new();
+        public ChannelEvents Events { get; } = new();
 
         public KnockedUrls Urls { get; } = new();
 
@@ -103,7 +103,7 @@ public sealed class PeerDeathTests
     }
 
     /// <summary>
-    /// The lanes' threads dial the living port; the test's thread knocks at one where nobody listens.
+    /// The channels' threads dial the living port; the test's thread knocks at one where nobody listens.
     /// </summary>
     private sealed class KnockedUrls : IReadOnlyList<string>
     {

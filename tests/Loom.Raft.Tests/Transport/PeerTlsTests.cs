@@ -15,7 +15,7 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Transport;
 
 /// <summary>
-/// N1, N2 with TLS: lanes carry what they carried, a stranger's certificate and a certificate of another member are
+/// N1, N2 with TLS: channels carry what they carried, a stranger's certificate and a certificate of another member are
 /// refused in words, certificates are renewed under way, and handshakes that nobody finishes cost the members nothing.
 /// </summary>
 [NonParallelizable]
@@ -50,7 +50,7 @@ public sealed class PeerTlsTests
     }
 
     [Test]
-    public void Messages_of_all_sizes_travel_on_every_lane()
+    public void Messages_of_all_sizes_travel_on_every_channel()
     {
         StartBoth();
         byte[] big = new byte[3 * 1024 * 1024];
@@ -74,7 +74,7 @@ public sealed class PeerTlsTests
     }
 
     [Test]
-    public void A_bulk_lane_carries_messages_both_ways()
+    public void A_bulk_channel_carries_messages_both_ways()
     {
         StartBoth();
         west.Events.OnServe = connection =>
@@ -96,7 +96,7 @@ public sealed class PeerTlsTests
     [Test]
     public void The_death_of_a_peer_is_reported_at_once()
     {
-        StartBoth(new LaneSettings { SilenceLimit = 600_000_000_000 });
+        StartBoth(new ChannelSettings { SilenceLimit = 600_000_000_000 });
         west.Transport.Dispose();
         Assert.That(east.Events.Died.TryTake(out MemberId died, 60_000));
         Assert.That(died, Is.EqualTo(west.Id));
@@ -202,7 +202,7 @@ public sealed class PeerTlsTests
     [Category(Tier.Slow)]
     public void A_hello_that_comes_byte_by_byte_ends_with_the_handshakes_deadline()
     {
-        StartBoth(new LaneSettings { HandshakeLimit = 3_000_000_000 });
+        StartBoth(new ChannelSettings { HandshakeLimit = 3_000_000_000 });
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Connect(IPAddress.Loopback, westPort);
         using X509Certificate2 read = X509Certificate2.CreateFromPemFile(east["peer.crt"], east["peer.key"]);
@@ -310,14 +310,14 @@ public sealed class PeerTlsTests
                     [east.Url],
                     new Dictionary<string, TimeSpan>(),
                     1,
-                    LaneTests.Context(new LaneEvents(), new LaneSettings(), plain.Id)
+                    ChannelTests.Context(new ChannelEvents(), new ChannelSettings(), plain.Id)
                 ),
             Throws.InstanceOf<RaftException>().With.Message.Contains("--peer-cert-file")
         );
     }
 
     /// <summary>
-    /// Both members get pairs of a new CA, one after the other, with both CAs trusted meanwhile; lanes are broken in
+    /// Both members get pairs of a new CA, one after the other, with both CAs trusted meanwhile; channels are broken in
     /// between, as a restart would.
     /// </summary>
     [Test]
@@ -355,7 +355,7 @@ public sealed class PeerTlsTests
     [Category(Tier.Slow)]
     public void Handshakes_that_nobody_finishes_delay_no_heartbeat()
     {
-        StartBoth(new LaneSettings { HandshakeLimit = 10_000_000_000 });
+        StartBoth(new ChannelSettings { HandshakeLimit = 10_000_000_000 });
         CancellationTokenSource stop = new();
         Thread attackers = new(() => Attack(stop.Token));
         attackers.Start();
@@ -387,7 +387,7 @@ public sealed class PeerTlsTests
     [Test]
     public void A_flood_from_one_address_keeps_no_other_one_out()
     {
-        StartBoth(new LaneSettings { HandshakeLimit = 600_000_000_000 });
+        StartBoth(new ChannelSettings { HandshakeLimit = 600_000_000_000 });
         using Socket slow = Dial(IPAddress.Loopback);
         List<Socket> flood = new();
         for (int i = 0; i < 100; i++)
@@ -454,7 +454,7 @@ public sealed class PeerTlsTests
         }
     }
 
-    private void StartBoth(LaneSettings? settings = null)
+    private void StartBoth(ChannelSettings? settings = null)
     {
         east.Start(west, settings: settings);
         west.Start(east, settings: settings);

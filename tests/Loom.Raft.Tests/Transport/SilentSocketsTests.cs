@@ -7,8 +7,8 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Transport;
 
 /// <summary>
-/// A network that drops packets must not keep a connection for longer than the lane's silence limit. What that is worth
-/// is measured by tests/lab/cuts.py; here: every lane asks for it.
+/// A network that drops packets must not keep a connection for longer than the channel's silence limit. What that is worth
+/// is measured by tests/lab/cuts.py; here: every channel asks for it.
 /// </summary>
 [Platform("Linux")]
 public sealed class SilentSocketsTests
@@ -19,7 +19,7 @@ public sealed class SilentSocketsTests
     [Test]
     public void Every_connection_ends_when_the_other_side_acknowledges_nothing_for_the_silence_limit()
     {
-        LaneSettings settings = new() { SilenceLimit = 1_700_000_000 };
+        ChannelSettings settings = new() { SilenceLimit = 1_700_000_000 };
         string west = $"http://127.0.0.1:{FreePorts.Take()}";
         using PeerTransport transport = new(
             West,
@@ -27,22 +27,22 @@ public sealed class SilentSocketsTests
             [west],
             new Dictionary<string, TimeSpan>(),
             2,
-            LaneTests.Context(new LaneEvents(), settings, West)
+            ChannelTests.Context(new ChannelEvents(), settings, West)
         );
         using Peer peer = new(
             new PeerTarget(West, "m2", "dc", [west]),
-            LaneTests.Context(new LaneEvents(), settings, East),
+            ChannelTests.Context(new ChannelEvents(), settings, East),
             TimeSpan.Zero,
             1
         );
         transport.Start();
         peer.Start();
-        foreach (LaneKind lane in new[] { LaneKind.Control, LaneKind.Forward })
+        foreach (ChannelKind channel in new[] { ChannelKind.Control, ChannelKind.Forward })
         {
             Assert.That(
-                () => peer.Lane(lane).Current is { } socket ? LimitOf(socket) : null,
+                () => peer.Channel(channel).Current is { } socket ? LimitOf(socket) : null,
                 Is.EqualTo(1700).After(60_000, 2),
-                $"{lane}"
+                $"{channel}"
             );
         }
     }
@@ -62,18 +62,18 @@ public sealed class SilentSocketsTests
         CountedUrls urls = new($"http://{full.LocalEndPoint}");
         using Peer peer = new(
             new PeerTarget(West, "m2", "dc", urls),
-            LaneTests.Context(new LaneEvents(), new LaneSettings { ConnectLimit = 600_000_000_000 }, East),
+            ChannelTests.Context(new ChannelEvents(), new ChannelSettings { ConnectLimit = 600_000_000_000 }, East),
             TimeSpan.Zero,
             1
         );
-        peer.Lane(LaneKind.Control).Start();
+        peer.Channel(ChannelKind.Control).Start();
         Assert.That(() => urls.Dials, Is.EqualTo(1).After(60_000, 2));
         Assert.That(DialAnew, Is.GreaterThan(1).After(60_000, 50));
 
         // The first call may come before the attempt has begun to wait.
         int DialAnew()
         {
-            peer.Lane(LaneKind.Control).DialNow();
+            peer.Channel(ChannelKind.Control).DialNow();
             return urls.Dials;
         }
     }

@@ -42,7 +42,7 @@ internal sealed class TlsMember : IDisposable
 
     public TlsOptions? Options { get; }
 
-    public LaneEvents Events { get; } = new();
+    public ChannelEvents Events { get; } = new();
 
     public LogLines Log { get; } = new();
 
@@ -64,11 +64,11 @@ internal sealed class TlsMember : IDisposable
     /// <param name="url">How this one knows it; null: as it is.</param>
     /// <param name="settings">Times and bounds.</param>
     /// <param name="name">What it calls itself; null: as it is.</param>
-    public TlsMember Start(TlsMember other, string? url = null, LaneSettings? settings = null, string? name = null)
+    public TlsMember Start(TlsMember other, string? url = null, ChannelSettings? settings = null, string? name = null)
     {
         TlsFiles? files = Options is null ? null : new TlsFiles(Options, () => Interlocked.Read(ref clock), Log);
         Raft.Transport.TransportContext context = new(
-            settings ?? new LaneSettings(),
+            settings ?? new ChannelSettings(),
             new OpenGate(Id, name, Url) { Configured = ($"m{other.Id}", url ?? other.Url) },
             Events,
             static () => MonotonicClock.Nanoseconds,
@@ -88,7 +88,7 @@ internal sealed class TlsMember : IDisposable
     }
 
     public bool IsUp(TlsMember other) =>
-        Transport.IsUp(other.Id, LaneKind.Control) && Transport.IsUp(other.Id, LaneKind.Forward);
+        Transport.IsUp(other.Id, ChannelKind.Control) && Transport.IsUp(other.Id, ChannelKind.Forward);
 
     public void Dispose()
     {

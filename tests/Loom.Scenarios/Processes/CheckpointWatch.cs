@@ -16,13 +16,13 @@ internal sealed class CheckpointWatch(LoomProcess node)
     /// Waits until one has ended that began after now, and then until the next has written its first records. False: in
     /// vain.
     /// </summary>
-    public bool AwaitBegin(TimeSpan patience)
+    public bool AwaitBegin(TimeSpan timeout)
     {
         Stopwatch watch = Stopwatch.StartNew();
         string start = Look().Newest;
         for (before = Look(); !(before.IsAtRest && before.Newest != start); before = Look())
         {
-            if (!Pause(watch, patience))
+            if (!Pause(watch, timeout))
             {
                 return false;
             }
@@ -37,7 +37,7 @@ internal sealed class CheckpointWatch(LoomProcess node)
 
             // Another one has come and gone between two looks.
             before = now.IsAtRest ? now : before;
-            if (!Pause(watch, patience))
+            if (!Pause(watch, timeout))
             {
                 return false;
             }
@@ -45,12 +45,12 @@ internal sealed class CheckpointWatch(LoomProcess node)
     }
 
     /// <summary>After <see cref="AwaitBegin"/>: how long it goes on.</summary>
-    public TimeSpan Duration(TimeSpan patience)
+    public TimeSpan Duration(TimeSpan timeout)
     {
         Stopwatch watch = Stopwatch.StartNew();
         for (Sight now = Look(); !(now.IsAtRest && now.Newest != before.Newest); now = Look())
         {
-            if (!Pause(watch, patience))
+            if (!Pause(watch, timeout))
             {
                 break;
             }
@@ -72,10 +72,10 @@ internal sealed class CheckpointWatch(LoomProcess node)
             : null;
     }
 
-    private static bool Pause(Stopwatch watch, TimeSpan patience)
+    private static bool Pause(Stopwatch watch, TimeSpan timeout)
     {
         Thread.Sleep(0);
-        return watch.Elapsed < patience;
+        return watch.Elapsed < timeout;
     }
 
     private Sight Look()

@@ -12,7 +12,7 @@ internal sealed partial class WatchedProcess : IDisposable
     private const int Stop = 19;
     private const int Continue = 18;
     private const int Terminate = 15;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     private readonly List<string> lines = [];
     private Process? process;
@@ -119,7 +119,7 @@ internal sealed partial class WatchedProcess : IDisposable
 
     private async Task<int> EndedAsync()
     {
-        await Running().WaitForExitAsync().WaitAsync(Patience);
+        await Running().WaitForExitAsync().WaitAsync(Timeout);
         return Running().ExitCode;
     }
 

@@ -17,12 +17,12 @@ namespace Loom.Scenarios.Workload;
 internal sealed class BalancedTraffic : IDisposable
 {
     private const int Clients = 6;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     private readonly GrpcChannel[] channels;
     private readonly CancellationTokenSource stop = new();
     private readonly ConcurrentDictionary<string, long> acknowledged = new(StringComparer.Ordinal);
-    private readonly ConcurrentQueue<(long At, ulong Member)> answers = new();
+    private readonly ConcurrentQueue<(long At, ulong Member)> responses = new();
     private readonly ConcurrentQueue<string> faults = new();
     private readonly List<(string Key, long Revision)> watched = [];
     private readonly Task running;
@@ -58,7 +58,7 @@ internal sealed class BalancedTraffic : IDisposable
 
     /// <summary>The members that answered a put since then.</summary>
     public ulong[] AnsweredSince(long timestamp) =>
-        [.. answers.Where(a => a.At >= timestamp).Select(a => a.Member).Distinct()];
+        [.. responses.Where(a => a.At >= timestamp).Select(a => a.Member).Distinct()];
 
     /// <summary>The longest time in which no put was acknowledged, of whoever.</summary>
     public TimeSpan LongestGapSince(long timestamp)
@@ -66,7 +66,7 @@ internal sealed class BalancedTraffic : IDisposable
         long[] times =
         [
             timestamp,
-            .. answers.Select(a => a.At).Where(at => at >= timestamp).Order(),
+            .. responses.Select(a => a.At).Where(at => at >= timestamp).Order(),
             Stopwatch.GetTimestamp(),
         ];
         return times.Zip(times.Skip(1), Stopwatch.GetElapsedTime).Max();
@@ -150,10 +150,10 @@ internal sealed class BalancedTraffic : IDisposable
             {
                 PutResponse put = await kv.PutAsync(
                     new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("v") },
-                    deadline: DateTime.UtcNow + Patience
+                    deadline: DateTime.UtcNow + Timeout
                 );
                 acknowledged[key] = put.Header.Revision;
-                answers.Enqueue((Stopwatch.GetTimestamp(), put.Header.MemberId));
+                responses.Enqueue((Stopwatch.GetTimestamp(), put.Header.MemberId));
                 await ReadBackAsync(kv, key, put.Header.Revision);
             }
             catch (RpcException)
@@ -170,7 +170,7 @@ internal sealed class BalancedTraffic : IDisposable
     {
         RangeResponse read = await kv.RangeAsync(
             new RangeRequest { Key = ByteString.CopyFromUtf8(key) },
-            deadline: DateTime.UtcNow + Patience
+            deadline: DateTime.UtcNow + Timeout
         );
         if (read.Kvs.Count != 1 || read.Kvs[0].ModRevision != revision)
         {

@@ -33,7 +33,7 @@ internal sealed class OwnedKeys(LoomCluster cluster, LoomProcess node)
         running = Task.WhenAll(Enumerable.Range(0, Writers).Select(WriteAsync));
     }
 
-    /// <summary>Returns when each writer has got its last answer, or none.</summary>
+    /// <summary>Returns when each writer has got its last response, or none.</summary>
     public async Task StopAsync()
     {
         Volatile.Write(ref stopping, 1);
@@ -114,7 +114,7 @@ internal sealed class OwnedKeys(LoomCluster cluster, LoomProcess node)
             unknown[writer] = put;
             try
             {
-                PutResponse answer = await cluster
+                PutResponse response = await cluster
                     .Kv(node)
                     .PutAsync(
                         new PutRequest
@@ -124,7 +124,7 @@ internal sealed class OwnedKeys(LoomCluster cluster, LoomProcess node)
                         },
                         deadline: DateTime.UtcNow.AddSeconds(10)
                     );
-                put = put with { Revision = answer.Header.Revision };
+                put = put with { Revision = response.Header.Revision };
                 acknowledged[writer].Add(put);
                 unknown[writer] = null;
                 lock (newest)

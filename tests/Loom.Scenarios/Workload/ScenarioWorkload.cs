@@ -185,12 +185,12 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
 
     private static async Task PutAsync(KV.KVClient kv, ClientOperation operation)
     {
-        PutResponse answer = await kv.PutAsync(
+        PutResponse response = await kv.PutAsync(
             new PutRequest { Key = Key(operation.Effects[0].Key), Value = Text(operation.Effects[0].Value) },
             deadline: Deadline()
         );
         operation.Succeeded = operation.Changed = true;
-        operation.Revision = answer.Header.Revision;
+        operation.Revision = response.Header.Revision;
     }
 
     private async Task TransactAsync(KV.KVClient kv, ClientOperation operation)
@@ -227,9 +227,9 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
             );
         }
 
-        TxnResponse answer = await kv.TxnAsync(request, deadline: Deadline());
-        operation.Succeeded = operation.Changed = answer.Succeeded;
-        operation.Revision = answer.Header.Revision;
+        TxnResponse response = await kv.TxnAsync(request, deadline: Deadline());
+        operation.Succeeded = operation.Changed = response.Succeeded;
+        operation.Revision = response.Header.Revision;
     }
 
     private async Task ReadAsync(KV.KVClient kv, ClientOperation operation)
@@ -245,13 +245,13 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
             );
         }
 
-        TxnResponse answer = await kv.TxnAsync(request, deadline: Deadline());
+        TxnResponse response = await kv.TxnAsync(request, deadline: Deadline());
         operation.Succeeded = true;
-        operation.Revision = answer.Header.Revision;
+        operation.Revision = response.Header.Revision;
         for (int i = 0; i < operation.Wanted.Count; i++)
         {
             int key = operation.Wanted[i];
-            KeyValue? pair = answer.Responses[i].ResponseRange.Kvs.FirstOrDefault();
+            KeyValue? pair = response.Responses[i].ResponseRange.Kvs.FirstOrDefault();
             operation.Reads.Add(
                 pair is null
                     ? new(key, 0, 0, 0, 0)

@@ -16,7 +16,7 @@ internal sealed class UserTraffic
 
     private const string User = "app";
     private const string Password = "secret";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly LoomCluster cluster;
     private readonly SemaphoreSlim turn = new(1);
@@ -71,7 +71,7 @@ internal sealed class UserTraffic
     /// <summary>Returns when a write with a token of this age has succeeded.</summary>
     public async Task WriteWithTokenOfAsync(TimeSpan age)
     {
-        DateTime until = DateTime.UtcNow + Patience;
+        DateTime until = DateTime.UtcNow + Timeout;
         while (!await CallAsync(async () => await TryAsync(Put) is not null && DateTime.UtcNow - token.Given >= age))
         {
             if (DateTime.UtcNow > until)
@@ -94,7 +94,7 @@ internal sealed class UserTraffic
 
     private async Task<T> TryAsync<T>(Func<LoomProcess, Metadata, DateTime, AsyncUnaryCall<T>> call)
     {
-        DateTime deadline = DateTime.UtcNow + Patience;
+        DateTime deadline = DateTime.UtcNow + Timeout;
         while (true)
         {
             if (token.Text is null)

@@ -80,7 +80,7 @@ internal sealed class ClusterAdviceTests
             ServedCluster.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, () => cluster.Errors);
     }
 
-    // A client with little time left before the member's answer, and then its outcome was unknown.
+    // A client with little time left before the member's response, and then its outcome was unknown.
     [Test]
     public async Task A_write_before_the_cluster_has_formed_was_not_applied_whatever_time_it_has()
     {

@@ -360,14 +360,14 @@ internal sealed partial class RecoverCommandTests
                 },
             }
         );
-        WatchResponse answer;
+        WatchResponse response;
         do
         {
             Assert.That(await watch.ResponseStream.MoveNext(CancellationToken.None), Is.True);
-            answer = watch.ResponseStream.Current;
-        } while (!answer.Canceled);
+            response = watch.ResponseStream.Current;
+        } while (!response.Canceled);
 
-        Assert.That(answer.CompactRevision, Is.EqualTo(all.Header.Revision));
+        Assert.That(response.CompactRevision, Is.EqualTo(all.Header.Revision));
         PutResponse put = await new KV.KVClient(cluster.Channel(name)).PutAsync(Put("since"));
         Assert.That(put.Header.Revision, Is.EqualTo(all.Header.Revision + 1));
         CommandRun status = await CommandRun.OfAsync("status", "--endpoints", cluster.Endpoint(name), "-o", "json");

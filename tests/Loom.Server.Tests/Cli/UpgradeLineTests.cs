@@ -14,11 +14,11 @@ internal sealed class UpgradeLineTests
     [TestCase("0 0 0, 0 0 0, 0 0 0", null)]
     public void The_members_that_are_left_are_named_whichever_is_asked(string heard, string? left)
     {
-        ClusterStatusResponse[] answers = [.. heard.Split(", ").Select(Answer)];
-        foreach (ClusterStatusResponse asked in answers)
+        ClusterStatusResponse[] responses = [.. heard.Split(", ").Select(Answer)];
+        foreach (ClusterStatusResponse asked in responses)
         {
             Assert.That(
-                UpgradeLine.Of(asked, answers),
+                UpgradeLine.Of(asked, responses),
                 left is null ? Is.Null : Does.Contain($"use version 5 of their protocol until {left} the newer version")
             );
         }

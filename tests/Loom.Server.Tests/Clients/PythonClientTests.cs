@@ -8,7 +8,7 @@ namespace Loom.Server.Tests.Clients;
 
 /// <summary>
 /// Goal: Debian's Python clients work as they do on etcd. Method: a script of each does what its users do, and checks
-/// every answer.
+/// every response.
 /// </summary>
 [TestFixture]
 internal sealed class PythonClientTests

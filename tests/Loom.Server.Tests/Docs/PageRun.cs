@@ -14,7 +14,7 @@ internal sealed class PageRun : IDisposable
     public static readonly string Setups = Path.Combine(TestRun.Repository, "tests/Loom.Server.Tests/Docs/setups.sh");
 
     /// <summary>Below the ten minutes after which .ci/run ends a test without its output.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(6);
 
     private static readonly string[] Namespaces =
     [
@@ -78,7 +78,7 @@ internal sealed class PageRun : IDisposable
         }
 
         using Process bash = Process.Start(start)!;
-        using CancellationTokenSource limit = new(Patience);
+        using CancellationTokenSource limit = new(Timeout);
         await using (limit.Token.Register(() => bash.Kill(entireProcessTree: true)))
         {
             await bash.WaitForExitAsync();
@@ -89,7 +89,7 @@ internal sealed class PageRun : IDisposable
             return null;
         }
 
-        string how = limit.IsCancellationRequested ? $"did not end in {Patience}" : "failed";
+        string how = limit.IsCancellationRequested ? $"did not end in {Timeout}" : "failed";
         ShellBlock? block = Array.Find(blocks, block => Read("at") == $"{block.Line}\n");
         IEnumerable<string> logs = Directory
             .GetFiles(root, "*.log")

@@ -60,9 +60,9 @@ internal sealed class DoctorReportTests
     [Test]
     public void Facts_of_another_version_are_read_and_facts_of_another_form_are_not()
     {
-        MemberFacts? other = FactsJson.Read("""{"version":"9","new_fact":[1]}"""u8, FactsJson.Default.MemberFacts);
+        MemberReport? other = ReportJson.Read("""{"version":"9","new_fact":[1]}"""u8, ReportJson.Default.MemberReport);
         Assert.That((other!.Version, other.Links.Count, other.Status.Alarms.Count), Is.EqualTo(("9", 0, 0)));
-        Assert.That(FactsJson.Read("""{"links":null}"""u8, FactsJson.Default.MemberFacts), Is.Null);
+        Assert.That(ReportJson.Read("""{"links":null}"""u8, ReportJson.Default.MemberReport), Is.Null);
     }
 
     [Test]

@@ -8,9 +8,9 @@ namespace Loom.Server.Tests.Doctor;
 /// <param name="Run">Its exit code and output.</param>
 /// <param name="Findings">Each as its code and the names of its members: "link-cut south,west".</param>
 /// <param name="Facts">Null: it got none.</param>
-internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterFacts? Facts)
+internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterReport? Facts)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>What a healthy cluster may show on a machine that is small, full or in a container.</summary>
     public static string[] OfThisMachine { get; } =
@@ -37,14 +37,14 @@ internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterFacts
         return new DoctorRun(
             run,
             [.. json.GetProperty("findings").EnumerateArray().Select(Line)],
-            json.GetProperty("facts").Deserialize(FactsJson.Default.ClusterFacts)
+            json.GetProperty("facts").Deserialize(ReportJson.Default.ClusterReport)
         );
     }
 
-    /// <summary>A busy machine may spoil a run, so the doctor is asked until its answer is good.</summary>
+    /// <summary>A busy machine may spoil a run, so the doctor is asked until its response is good.</summary>
     public static async Task<DoctorRun> UntilAsync(Func<DoctorRun, bool> isGood, params string[] arguments)
     {
-        DateTime until = DateTime.UtcNow + Patience;
+        DateTime until = DateTime.UtcNow + Timeout;
         for (int tries = 0; ; tries++)
         {
             // The usual wait first: a frozen member takes all of it.

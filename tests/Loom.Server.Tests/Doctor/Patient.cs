@@ -16,7 +16,7 @@ internal sealed class Patient
     {
         string[] places = datacenters.Length > 0 ? datacenters : ["east", "west", "south"];
         string[] names = [.. places.Select((_, i) => ((char)('a' + i)).ToString())];
-        Cluster = new ClusterFacts
+        Cluster = new ClusterReport
         {
             ClusterId = "1",
             AskedMember = "a",
@@ -24,14 +24,14 @@ internal sealed class Patient
         };
     }
 
-    public ClusterFacts Cluster { get; }
+    public ClusterReport Cluster { get; }
 
-    public Observations Seen => new([new EndpointFacts("a:2379", EndpointState.Answers, "1")], Cluster);
+    public Observations Seen => new([new EndpointReport("a:2379", EndpointState.Answers, "1")], Cluster);
 
     /// <summary>Each finding as "severity code members".</summary>
     public string[] Findings => Lines(Seen);
 
-    public MemberFacts this[string name] => Member(name).Facts!;
+    public MemberReport this[string name] => Member(name).Facts!;
 
     public static string[] Lines(Observations seen) =>
         [
@@ -40,7 +40,7 @@ internal sealed class Patient
                 .Select(one => $"{one.Severity} {one.Check.Code} {string.Join(',', one.Members.Order())}".TrimEnd()),
         ];
 
-    public static CertificateFacts Certificate(double daysOld, double daysLeft) =>
+    public static CertificateReport Certificate(double daysOld, double daysLeft) =>
         new()
         {
             Use = "peer certificate",
@@ -50,14 +50,14 @@ internal sealed class Patient
 
     public ExaminedMember Member(string name) => Cluster.Members.Single(member => member.Name == name);
 
-    public LinkFacts Link(string from, string to) => this[from].Links.Single(link => link.To == to);
+    public LinkReport Link(string from, string to) => this[from].Links.Single(link => link.To == to);
 
-    public void Everywhere(Action<MemberFacts> change) =>
-        Cluster.Members.Select(member => member.Facts).OfType<MemberFacts>().ToList().ForEach(change);
+    public void Everywhere(Action<MemberReport> change) =>
+        Cluster.Members.Select(member => member.Facts).OfType<MemberReport>().ToList().ForEach(change);
 
     public void Disconnect(string from, string to, string? problem = null)
     {
-        LinkFacts link = Link(from, to);
+        LinkReport link = Link(from, to);
         (link.IsConnected, link.HasAnswered, link.Problem) = (false, false, problem);
         (link.RoundTripMilliseconds, link.ClockOffsetMilliseconds) = (null, null);
     }
@@ -77,7 +77,7 @@ internal sealed class Patient
 
     public void MoveClock(string name, double milliseconds, double error = 1)
     {
-        foreach (LinkFacts link in this[name].Links)
+        foreach (LinkReport link in this[name].Links)
         {
             link.ClockOffsetMilliseconds -= milliseconds;
             Link(link.To, name).ClockOffsetMilliseconds += milliseconds;
@@ -94,12 +94,12 @@ internal sealed class Patient
             Datacenter = datacenter,
             Role = "voter",
             IsHeard = true,
-            Port = new PortFacts { Settings = new() { ["max-request-bytes"] = "1572864" } },
-            Facts = new MemberFacts
+            Port = new PortReport { Settings = new() { ["max-request-bytes"] = "1572864" } },
+            Facts = new MemberReport
             {
                 Version = "1.0.0",
                 Time = Now,
-                Status = new StatusFacts
+                Status = new StatusReport
                 {
                     Role = name == "a" ? "leader" : "follower",
                     HasLeader = true,
@@ -107,7 +107,7 @@ internal sealed class Patient
                     SizeInUseBytes = 100 * MiB,
                     QuotaBytes = 2000 * MiB,
                 },
-                Disk = new DiskFacts
+                Disk = new DiskReport
                 {
                     FileSystem = "ext4",
                     FreeBytes = 50_000 * MiB,
@@ -116,7 +116,7 @@ internal sealed class Patient
                 },
                 Flushes = 64,
                 FlushMilliseconds = 2,
-                Process = new ProcessFacts
+                Process = new ProcessReport
                 {
                     ResidentBytes = 200 * MiB,
                     MemoryLimitBytes = 1000 * MiB,
@@ -131,7 +131,7 @@ internal sealed class Patient
             },
         };
 
-    private static LinkFacts GoodLink(string to) =>
+    private static LinkReport GoodLink(string to) =>
         new()
         {
             To = to,

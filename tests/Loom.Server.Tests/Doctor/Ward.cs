@@ -25,7 +25,7 @@ internal sealed class Ward : IDisposable
 
     public string[] Names { get; }
 
-    /// <summary>The last answer that was waited for.</summary>
+    /// <summary>The last response that was waited for.</summary>
     public DoctorRun Last { get; private set; } = null!;
 
     public int PeerPort(string name) => ports[Array.IndexOf(Names, name)];

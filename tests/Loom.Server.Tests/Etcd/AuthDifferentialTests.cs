@@ -10,7 +10,7 @@ namespace Loom.Server.Tests.Etcd;
 
 /// <summary>
 /// Goal: who may do what is as in etcd, in combinations that nobody thought of. Method: the same random calls of
-/// several users, among them those that change users and roles, at a real etcd 3.4.23 and at the node; every answer and
+/// several users, among them those that change users and roles, at a real etcd 3.4.23 and at the node; every response and
 /// error is compared, and the hash of the history at the end. Left out is what the two do differently by choice
 /// (docs/reference/etcd-compatibility.md).
 /// </summary>
@@ -40,8 +40,8 @@ internal sealed class AuthDifferentialTests
         for (int i = 0; i < Calls; i++)
         {
             (string user, IMessage request) = draw.Next();
-            string answer = await both.CompareAsync(user, request);
-            denied += answer.Contains("permission denied", StringComparison.Ordinal) ? 1 : 0;
+            string response = await both.CompareAsync(user, request);
+            denied += response.Contains("permission denied", StringComparison.Ordinal) ? 1 : 0;
         }
 
         await both.CompareAsync("", new AuthenticateRequest { Name = "root", Password = "pr" });
@@ -71,8 +71,8 @@ internal sealed class AuthDifferentialTests
         {
             (string Etcd, string Node) shown = tokens.GetValueOrDefault(user, ("", ""));
             (string Etcd, string Node) given = shown;
-            string expected = await Transcript.AnswerAsync(As(etcd, shown.Etcd), request, token => given.Etcd = token);
-            string actual = await Transcript.AnswerAsync(As(node, shown.Node), request, token => given.Node = token);
+            string expected = await Transcript.RespondAsync(As(etcd, shown.Etcd), request, token => given.Etcd = token);
+            string actual = await Transcript.RespondAsync(As(node, shown.Node), request, token => given.Node = token);
             Assert.That(
                 actual,
                 Is.EqualTo(expected),

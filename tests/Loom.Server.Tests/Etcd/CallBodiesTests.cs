@@ -14,7 +14,7 @@ internal sealed class CallBodiesTests
 {
     private const string Path = "/etcdserverpb.KV/Put";
 
-    private readonly ByteRoom room = new(64 << 20);
+    private readonly MemoryBudget budget = new(64 << 20);
 
     // gRPC refuses such a request and never completes the reader. A client without a password could otherwise take all
     // of the room for good.
@@ -34,11 +34,11 @@ internal sealed class CallBodiesTests
                         requests.AdvanceTo(read.Buffer.Start, read.Buffer.End);
                     } while (!read.IsCompleted);
 
-                    Assert.That(room.Taken, Is.Positive);
+                    Assert.That(budget.Taken, Is.Positive);
                     throw new RpcException(new Status(StatusCode.Internal, "Incomplete message."));
                 })
         );
-        Assert.That(room.Taken, Is.Zero);
+        Assert.That(budget.Taken, Is.Zero);
     }
 
     [Test]
@@ -67,7 +67,7 @@ internal sealed class CallBodiesTests
             Marshallers.Create<PutRequest>(_ => [], _ => new()),
             Marshallers.Create<PutResponse>(_ => [], _ => new())
         );
-        CallBodies bodies = new(new RequestRoom(1_000_000, 1000, room), new EtcdLimits());
+        CallBodies bodies = new(new RequestBudget(1_000_000, 1000, budget), new EtcdLimits());
         bodies.Bind(
             [new Endpoint(null, new EndpointMetadataCollection(new GrpcMethodMetadata(typeof(KvService), put)), Path)],
             [KV.Descriptor]

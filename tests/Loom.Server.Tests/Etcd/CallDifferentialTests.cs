@@ -9,7 +9,7 @@ using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
 namespace Loom.Server.Tests.Etcd;
 
 /// <summary>
-/// Goal: equal answers. Method: the same random calls at a new etcd and a new node, every field of every answer and
+/// Goal: equal answers. Method: the same random calls at a new etcd and a new node, every field of every response and
 /// every error's code and text compared; HashKV, which covers every key, value and revision of a history, now and then
 /// and at the end. 600 calls, or 6,000 where programs to compare with are required (CI) or LOOM_CALLS says how many.
 /// The seed is printed; LOOM_SEED repeats one.
@@ -38,16 +38,16 @@ internal sealed class CallDifferentialTests
                 continue;
             }
 
-            Answer[] answers = await Task.WhenAll(servers.Select(server => AnswerAsync(server, request)));
+            Answer[] responses = await Task.WhenAll(servers.Select(server => RespondAsync(server, request)));
             Assert.That(
-                answers[1].Text,
-                Is.EqualTo(answers[0].Text),
+                responses[1].Text,
+                Is.EqualTo(responses[0].Text),
                 $"call {call} of seed {seed}: {request.Descriptor.Name} {request}"
             );
-            revision = Math.Max(revision, answers[1].Revision);
-            refused += answers[1].Revision == 0 ? 1 : 0;
+            revision = Math.Max(revision, responses[1].Revision);
+            refused += responses[1].Revision == 0 ? 1 : 0;
             compacted =
-                request is CompactionRequest compaction && answers[1].Revision > 0 ? compaction.Revision : compacted;
+                request is CompactionRequest compaction && responses[1].Revision > 0 ? compaction.Revision : compacted;
         }
 
         Assert.That(revision, Is.GreaterThan(calls / 5), "the calls did something");
@@ -66,16 +66,16 @@ internal sealed class CallDifferentialTests
             ? given
             : otherwise;
 
-    private static async Task<Answer> AnswerAsync(CallInvoker server, IMessage request)
+    private static async Task<Answer> RespondAsync(CallInvoker server, IMessage request)
     {
         try
         {
             // The header's ids differ; everything else is compared, the revision too.
-            IMessage answer = await Transcript.CallAsync(server, request);
-            ResponseHeader header = (ResponseHeader)answer.Descriptor.FindFieldByNumber(1).Accessor.GetValue(answer);
+            IMessage reply = await Transcript.CallAsync(server, request);
+            ResponseHeader header = (ResponseHeader)reply.Descriptor.FindFieldByNumber(1).Accessor.GetValue(reply);
             header.ClusterId = header.MemberId = header.RaftTerm = 0;
-            WithoutTies(request, answer);
-            return new(answer.ToString()!, header.Revision);
+            WithoutTies(request, reply);
+            return new(reply.ToString()!, header.Revision);
         }
         catch (RpcException exception)
         {
@@ -87,9 +87,9 @@ internal sealed class CallDifferentialTests
     /// Go's sort is not stable: pairs that are equal in what was sorted by may come in any order, and a limit may cut
     /// between any of them.
     /// </summary>
-    private static void WithoutTies(IMessage request, IMessage answer)
+    private static void WithoutTies(IMessage request, IMessage reply)
     {
-        switch (request, answer)
+        switch (request, reply)
         {
             case (RangeRequest range, RangeResponse response):
                 WithoutTies(range, response);
@@ -156,7 +156,7 @@ internal sealed class CallDifferentialTests
             _ => new() { Value = pair.Value },
         };
 
-    /// <param name="Text">The answer, or the error's code and text.</param>
+    /// <param name="Text">The response, or the error's code and text.</param>
     /// <param name="Revision">Of its header; 0: an error.</param>
     private sealed record Answer(string Text, long Revision);
 }

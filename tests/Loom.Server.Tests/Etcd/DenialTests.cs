@@ -630,14 +630,14 @@ internal sealed class DenialTests
         );
         await call.RequestStream.WriteAsync(request);
         await call.ResponseStream.MoveNext(CancellationToken.None);
-        WatchResponse answer = call.ResponseStream.Current;
-        if (!answer.Canceled)
+        WatchResponse result = call.ResponseStream.Current;
+        if (!result.Canceled)
         {
             return Status.DefaultSuccess;
         }
 
-        Assert.That((answer.Created, answer.WatchId), Is.EqualTo((true, -1L)));
-        string[] words = answer.CancelReason.Split(" desc = ");
+        Assert.That((result.Created, result.WatchId), Is.EqualTo((true, -1L)));
+        string[] words = result.CancelReason.Split(" desc = ");
         return new Status(Enum.Parse<StatusCode>(words[0]["rpc error: code = ".Length..]), words[1]);
     }
 

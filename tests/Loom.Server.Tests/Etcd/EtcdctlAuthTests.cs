@@ -197,7 +197,7 @@ internal sealed class EtcdctlAuthTests
         await auth.EnableAsync();
     }
 
-    /// <summary>The status, and of the answer the token or the error.</summary>
+    /// <summary>The status, and of the response the token or the error.</summary>
     private static async Task<(int Code, string Text)> PostAsync(
         HttpClient http,
         string path,
@@ -215,10 +215,10 @@ internal sealed class EtcdctlAuthTests
         }
 
         using HttpResponseMessage response = await http.SendAsync(request);
-        using JsonDocument answer = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
+        using JsonDocument result = JsonDocument.Parse(await response.Content.ReadAsStringAsync());
         string text =
-            answer.RootElement.TryGetProperty("token", out JsonElement found)
-            || answer.RootElement.TryGetProperty("error", out found)
+            result.RootElement.TryGetProperty("token", out JsonElement found)
+            || result.RootElement.TryGetProperty("error", out found)
                 ? found.GetString()!
                 : "";
         return ((int)response.StatusCode, text);

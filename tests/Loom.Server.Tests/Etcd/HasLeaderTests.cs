@@ -212,7 +212,7 @@ internal sealed class HasLeaderTests
         }
         catch (RpcException)
         {
-            // It was refused before this was written. The answer says why.
+            // It was refused before this was written. The response says why.
         }
 
         Assert.That(await call.ResponseStream.MoveNext(default), Is.True);

@@ -25,7 +25,7 @@ internal sealed class LeaseServiceTests
         );
     }
 
-    /// <summary>Go's client keeps one stream for all its leases, and sends without waiting for answers.</summary>
+    /// <summary>Go's client keeps one stream for all its leases, and sends without waiting for responses.</summary>
     [Test]
     public async Task Many_renewals_on_one_stream_are_answered_in_their_order()
     {
@@ -48,9 +48,9 @@ internal sealed class LeaseServiceTests
             await call.RequestStream.CompleteAsync();
         });
         int received = 0;
-        await foreach (LeaseKeepAliveResponse answer in call.ResponseStream.ReadAllAsync())
+        await foreach (LeaseKeepAliveResponse response in call.ResponseStream.ReadAllAsync())
         {
-            Assert.That((answer.ID, answer.TTL), Is.EqualTo((received % 4, received % 4 * 10)), "lease 0 is none");
+            Assert.That((response.ID, response.TTL), Is.EqualTo((received % 4, received % 4 * 10)), "lease 0 is none");
             received++;
         }
 

@@ -17,7 +17,7 @@ internal sealed class MeasuredRequestsTests
 
     private static readonly MessageShape Shape = MessageShape.Of(PutRequest.Descriptor);
 
-    private readonly ByteRoom bytes = new(3 * Large / 2);
+    private readonly MemoryBudget bytes = new(3 * Large / 2);
     private readonly Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 0));
 
     [Test]
@@ -46,11 +46,12 @@ internal sealed class MeasuredRequestsTests
     [Test]
     public void The_slow_requests_of_one_connection_leave_room_for_those_of_another()
     {
-        RequestRoom room = RequestRoom.For(new EtcdLimits());
+        RequestBudget budget = RequestBudget.For(new EtcdLimits());
         bool TryHold(string connection)
         {
             long held = 0;
-            return room.Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } })
+            return budget
+                .Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } })
                 .TryGrow(ref held, Large, 1);
         }
 
@@ -127,7 +128,7 @@ internal sealed class MeasuredRequestsTests
         return new MeasuredRequests(
             from.Reader,
             Shape,
-            new RequestRoom(Large, 1000, bytes),
+            new RequestBudget(Large, 1000, bytes),
             TimeSpan.FromMilliseconds(200)
         );
     }

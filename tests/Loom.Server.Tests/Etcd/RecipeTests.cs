@@ -21,7 +21,7 @@ namespace Loom.Server.Tests.Etcd;
 [TestFixture]
 internal sealed class RecipeTests
 {
-    private static CallOptions Patience => new(deadline: DateTime.UtcNow.AddMinutes(5));
+    private static CallOptions Timeout => new(deadline: DateTime.UtcNow.AddMinutes(5));
 
     [Test]
     public async Task Calls_that_wait_have_the_same_story_as_on_etcd()
@@ -36,7 +36,7 @@ internal sealed class RecipeTests
     {
         await using TestNode node = await TestNode.StartAsync();
         Locks.Lock.LockClient locks = new(node.Channel);
-        Locks.LockResponse held = await locks.LockAsync(new Locks.LockRequest { Name = B("a") }, Patience);
+        Locks.LockResponse held = await locks.LockAsync(new Locks.LockRequest { Name = B("a") }, Timeout);
         long lease = (await node.Store.Leases.ListAsync()).Ids.Single();
         Assert.That(held.Key.ToStringUtf8(), Is.EqualTo($"a/{lease:x}"));
         Assert.That((await node.Store.Leases.TimeToLiveAsync(lease)).Granted, Is.EqualTo(TimeSpan.FromSeconds(60)));
@@ -55,7 +55,7 @@ internal sealed class RecipeTests
     }
 
     /// <summary>
-    /// A client whose first call's answer was lost asks again: whichever of the two is given up, the other one's claim
+    /// A client whose first call's response was lost asks again: whichever of the two is given up, the other one's claim
     /// stays.
     /// </summary>
     [Test]
@@ -64,7 +64,7 @@ internal sealed class RecipeTests
         await using TestNode node = await TestNode.StartAsync();
         await GrantAsync(node.Channel, 1, 2);
         Locks.Lock.LockClient locks = new(node.Channel);
-        await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Patience);
+        await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Timeout);
         using CancellationTokenSource cancel = new();
         CancellationToken[] tokens = firstGivesUp
             ? [cancel.Token, CancellationToken.None]
@@ -84,7 +84,7 @@ internal sealed class RecipeTests
         );
         await Task.Delay(200);
         Assert.That((await node.Kv.RangeAsync(Prefix("a/"))).Count, Is.EqualTo(2), "the other one waits");
-        await locks.UnlockAsync(new Locks.UnlockRequest { Key = B("a/1") }, Patience);
+        await locks.UnlockAsync(new Locks.UnlockRequest { Key = B("a/1") }, Timeout);
         Assert.That((await (firstGivesUp ? second : first)).Key, Is.EqualTo(B("a/2")));
         Assert.That((await node.Kv.RangeAsync(Prefix("a/"))).Count, Is.EqualTo(1), "and has it");
     }
@@ -95,7 +95,7 @@ internal sealed class RecipeTests
         await using TestNode node = await TestNode.StartAsync();
         Locks.Lock.LockClient locks = new(node.Channel);
         await GrantAsync(node.Channel, 1, 2, 3);
-        await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Patience);
+        await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Timeout);
         RpcException late = (
             await Assert.ThrowsAsync<RpcException>(async () =>
                 await locks.LockAsync(
@@ -106,10 +106,10 @@ internal sealed class RecipeTests
         )!;
         Assert.That(late.StatusCode, Is.EqualTo(StatusCode.DeadlineExceeded));
         await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 1);
-        Task waiting = locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 3 }, Patience).ResponseAsync;
+        Task waiting = locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 3 }, Timeout).ResponseAsync;
         AsyncServerStreamingCall<LeaderResponse> observing = new Election.ElectionClient(node.Channel).Observe(
             new LeaderRequest { Name = B("e") },
-            Patience
+            Timeout
         );
         Task<bool> observed = observing.ResponseStream.MoveNext(CancellationToken.None);
         await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
@@ -135,8 +135,8 @@ internal sealed class RecipeTests
         await GrantAsync(node.Channel, 1, 2, 3);
         Locks.Lock.LockClient locks = new(node.Channel);
         Election.ElectionClient elections = new(node.Channel);
-        await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Patience);
-        Task locking = locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 2 }, Patience).ResponseAsync;
+        await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Timeout);
+        Task locking = locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 2 }, Timeout).ResponseAsync;
         Task campaigning = elections
             .CampaignAsync(
                 new CampaignRequest
@@ -145,7 +145,7 @@ internal sealed class RecipeTests
                     Lease = 3,
                     Value = B("x"),
                 },
-                Patience
+                Timeout
             )
             .ResponseAsync;
         await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 3);
@@ -175,7 +175,7 @@ internal sealed class RecipeTests
         await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 2);
         await GrantAsync(node.Channel, 5);
         Task<Locks.LockResponse> service = new Locks.Lock.LockClient(node.Channel)
-            .LockAsync(new Locks.LockRequest { Name = B("shared"), Lease = 5 }, Patience)
+            .LockAsync(new Locks.LockRequest { Name = B("shared"), Lease = 5 }, Timeout)
             .ResponseAsync;
         await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 3);
         Task<LockHandle> again = new LoomLock(node.Store, "shared").AcquireAsync().AsTask();
@@ -191,7 +191,7 @@ internal sealed class RecipeTests
         Interrupt(ctl);
         Locks.LockResponse held = await service;
         Assert.That(again.IsCompleted, Is.False);
-        await new Locks.Lock.LockClient(node.Channel).UnlockAsync(new Locks.UnlockRequest { Key = held.Key }, Patience);
+        await new Locks.Lock.LockClient(node.Channel).UnlockAsync(new Locks.UnlockRequest { Key = held.Key }, Timeout);
         await (await again).DisposeAsync();
         Assert.That((await node.Kv.RangeAsync(Prefix("shared/"))).Count, Is.Zero);
     }
@@ -266,7 +266,7 @@ internal sealed class RecipeTests
         await GrantAsync(node.Channel, 1, 2);
         await new Locks.Lock.LockClient(node.Channel).LockAsync(
             new Locks.LockRequest { Name = B("a"), Lease = 1 },
-            Patience
+            Timeout
         );
         using HttpClient http = new() { BaseAddress = new Uri("http://" + node.Endpoint) };
         using CancellationTokenSource cancel = new();
@@ -289,7 +289,7 @@ internal sealed class RecipeTests
         Election.ElectionClient nobody = new(node.Channel);
         using AsyncServerStreamingCall<LeaderResponse> observing = nobody.Observe(
             new LeaderRequest { Name = B("z") },
-            Patience
+            Timeout
         );
         RpcException denied = (
             await Assert.ThrowsAsync<RpcException>(async () =>
@@ -409,14 +409,14 @@ internal sealed class RecipeTests
         await GrantAsync(channel, 1, 2, 3, 4);
 
         // Three in a line: the one in the middle gives up, and takes its key back.
-        Say("first", (await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Patience)).Key);
+        Say("first", (await locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 1 }, Timeout)).Key);
         using CancellationTokenSource cancel = new();
         Task second = locks
             .LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 2 }, cancellationToken: cancel.Token)
             .ResponseAsync;
         await KeysAsync("a/", 2);
         Task<Locks.LockResponse> third = locks
-            .LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 3 }, Patience)
+            .LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 3 }, Timeout)
             .ResponseAsync;
         await KeysAsync("a/", 3);
         await cancel.CancelAsync();
@@ -424,18 +424,15 @@ internal sealed class RecipeTests
         await KeysAsync("a/", 2);
         await Task.Delay(100);
         Say("third waits", !third.IsCompleted);
-        Say(
-            "unlocked",
-            (await locks.UnlockAsync(new Locks.UnlockRequest { Key = B("a/1") }, Patience)).Header.Revision
-        );
+        Say("unlocked", (await locks.UnlockAsync(new Locks.UnlockRequest { Key = B("a/1") }, Timeout)).Header.Revision);
         Locks.LockResponse won = await third;
         Say("third", $"{won.Key.ToStringUtf8()} at {won.Header.Revision}");
-        await locks.UnlockAsync(new Locks.UnlockRequest { Key = won.Key }, Patience);
+        await locks.UnlockAsync(new Locks.UnlockRequest { Key = won.Key }, Timeout);
 
         // An observer from before the first leader.
         using AsyncServerStreamingCall<LeaderResponse> observing = elections.Observe(
             new LeaderRequest { Name = B("e") },
-            Patience
+            Timeout
         );
         Task<bool> next = observing.ResponseStream.MoveNext(CancellationToken.None);
         await Task.Delay(200);
@@ -446,7 +443,7 @@ internal sealed class RecipeTests
                 Lease = 1,
                 Value = B("one"),
             },
-            Patience
+            Timeout
         );
         Say("leads", leads.Leader);
         await ObservedAsync();
@@ -458,14 +455,14 @@ internal sealed class RecipeTests
                     Lease = 2,
                     Value = B("two"),
                 },
-                Patience
+                Timeout
             )
             .ResponseAsync;
         await KeysAsync("e/", 2);
-        await elections.ProclaimAsync(new ProclaimRequest { Leader = leads.Leader, Value = B("one again") }, Patience);
+        await elections.ProclaimAsync(new ProclaimRequest { Leader = leads.Leader, Value = B("one again") }, Timeout);
         await ObservedAsync();
         Say("waits", !waits.IsCompleted);
-        await elections.ResignAsync(new ResignRequest { Leader = leads.Leader }, Patience);
+        await elections.ResignAsync(new ResignRequest { Leader = leads.Leader }, Timeout);
         CampaignResponse leadsNext = await waits;
         Say("leads next", $"{leadsNext.Leader} at {leadsNext.Header.Revision}");
         await ObservedAsync();
@@ -479,7 +476,7 @@ internal sealed class RecipeTests
                     Lease = 4,
                     Value = B("three"),
                 },
-                Patience
+                Timeout
             )
             .ResponseAsync;
         await KeysAsync("e/", 2);

@@ -46,7 +46,7 @@ internal sealed class SnapshotTests
         await using TestNode node = await FilledAsync(400, 100_000, settings =>
             settings with
             {
-                Limits = new EtcdLimits { AnswerPatience = TimeSpan.FromMilliseconds(300) },
+                Limits = new EtcdLimits { ResponseTimeout = TimeSpan.FromMilliseconds(300) },
             }
         );
         using AsyncServerStreamingCall<SnapshotResponse> call = new Maintenance.MaintenanceClient(
@@ -60,7 +60,7 @@ internal sealed class SnapshotTests
             Does.Match(@"grpc_server_handled_total\{[^}]*""Snapshot""[^}]*\} 1").After(60_000, 50),
             "the call ends"
         );
-        RpcException? fault = null;
+        RpcException? error = null;
         long bytes = 0;
         try
         {
@@ -71,12 +71,12 @@ internal sealed class SnapshotTests
         }
         catch (RpcException exception)
         {
-            fault = exception;
+            error = exception;
         }
 
         // The stream is reset in the middle of a write; what the reset is called depends on how far that write was.
         Assert.That(
-            fault?.StatusCode,
+            error?.StatusCode,
             Is.AnyOf(StatusCode.Cancelled, StatusCode.Internal, StatusCode.DeadlineExceeded)
         );
         Assert.That(

@@ -38,23 +38,23 @@ internal static partial class Transcript
         foreach ((string title, IMessage request) in script)
         {
             text.Append("## ").Append(title).Append('\n');
-            text.Append(await AnswerAsync(asCaller, request, found => token = found)).Append("\n\n");
+            text.Append(await RespondAsync(asCaller, request, found => token = found)).Append("\n\n");
         }
 
         return text.ToString();
     }
 
-    internal static async Task<string> AnswerAsync(CallInvoker invoker, IMessage request, Action<string> show)
+    internal static async Task<string> RespondAsync(CallInvoker invoker, IMessage request, Action<string> show)
     {
         try
         {
-            IMessage answer = request as AuthenticateResponse ?? await CallAsync(invoker, request);
-            if (answer is AuthenticateResponse login)
+            IMessage result = request as AuthenticateResponse ?? await CallAsync(invoker, request);
+            if (result is AuthenticateResponse login)
             {
                 show(login.Token);
             }
 
-            return Mask(Json.Format(answer));
+            return Mask(Json.Format(result));
         }
         catch (RpcException exception)
         {
@@ -140,11 +140,11 @@ internal static partial class Transcript
         );
         await call.RequestStream.WriteAsync(request);
         await call.ResponseStream.MoveNext(CancellationToken.None);
-        LeaseKeepAliveResponse answer = call.ResponseStream.Current;
+        LeaseKeepAliveResponse result = call.ResponseStream.Current;
         await call.RequestStream.CompleteAsync();
         return await call.ResponseStream.MoveNext(CancellationToken.None)
             ? throw new InvalidOperationException("a second answer")
-            : answer;
+            : result;
     }
 
     /// <summary>What is left differs by the moment at which it is asked; and etcd's keys come in any order.</summary>

@@ -8,7 +8,7 @@ namespace Loom.Server.Tests.Etcd;
 /// <summary>
 /// Goal: the node answers as etcd does, field by field. Method: the calls of <see cref="KvScript"/>,
 /// <see cref="AlarmScript"/>, <see cref="LeaseScript"/>, <see cref="RecipeScript"/> and <see cref="AuthScript"/> on a
-/// new, empty store; etcd's answers are recorded in Transcripts/, and where etcd is installed and there is time the
+/// new, empty store; etcd's responses are recorded in Transcripts/, and where etcd is installed and there is time the
 /// record itself is checked against it. LOOM_RECORD=DIRECTORY writes new records.
 /// </summary>
 [TestFixture]

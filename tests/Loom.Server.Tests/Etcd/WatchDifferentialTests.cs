@@ -61,9 +61,9 @@ internal sealed class WatchDifferentialTests
                     break;
                 default:
                     TxnRequest write = Write(random);
-                    TxnResponse answer = await theirs.Kv.TxnAsync(write);
-                    Assert.That((await ours.Kv.TxnAsync(write)).Header.Revision, Is.EqualTo(answer.Header.Revision));
-                    revision = answer.Header.Revision;
+                    TxnResponse result = await theirs.Kv.TxnAsync(write);
+                    Assert.That((await ours.Kv.TxnAsync(write)).Header.Revision, Is.EqualTo(result.Header.Revision));
+                    revision = result.Header.Revision;
                     break;
             }
         }
@@ -152,7 +152,7 @@ internal sealed class WatchDifferentialTests
     {
         private readonly AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call;
         private readonly SortedDictionary<long, List<string>> told = [];
-        private readonly Queue<string> answers = new();
+        private readonly Queue<string> responses = new();
         private readonly Lock gate = new();
         private readonly SemaphoreSlim answered = new(0);
         private readonly Task reading;
@@ -174,13 +174,13 @@ internal sealed class WatchDifferentialTests
         public async Task<string> CreateAsync(WatchCreateRequest request)
         {
             await call.RequestStream.WriteAsync(new() { CreateRequest = request });
-            return await AnswerAsync();
+            return await RespondAsync();
         }
 
         public async Task<string> CancelAsync(long id)
         {
             await call.RequestStream.WriteAsync(new() { CancelRequest = new() { WatchId = id } });
-            return await AnswerAsync();
+            return await RespondAsync();
         }
 
         public string Told()
@@ -198,12 +198,12 @@ internal sealed class WatchDifferentialTests
             answered.Dispose();
         }
 
-        private async Task<string> AnswerAsync()
+        private async Task<string> RespondAsync()
         {
             Assert.That(await answered.WaitAsync(TimeSpan.FromSeconds(60)), Is.True, "no answer");
             lock (gate)
             {
-                return answers.Dequeue();
+                return responses.Dequeue();
             }
         }
 
@@ -235,10 +235,10 @@ internal sealed class WatchDifferentialTests
                     watch.Add(text);
                     LastCreated = response.Created ? response.WatchId : LastCreated;
 
-                    // A cancellation for compaction comes by itself, behind the answer.
+                    // A cancellation for compaction comes by itself, behind the response.
                     if (response.CompactRevision == 0)
                     {
-                        answers.Enqueue(text);
+                        responses.Enqueue(text);
                         answered.Release();
                     }
                     else

@@ -92,7 +92,7 @@ internal sealed class WatchTests
             Is.EqualTo("#-1 @1 created canceled etcdserver: mvcc: required revision has been compacted")
         );
 
-        // A watch that is not there: no answer. One that is: nothing comes after it.
+        // A watch that is not there: no response. One that is: nothing comes after it.
         await call.CancelAsync(77);
         await call.CancelAsync(1);
         Assert.That(await call.NextAsync(), Is.EqualTo("#1 @1 canceled"));
@@ -411,7 +411,7 @@ internal sealed class WatchTests
         }
     }
 
-    /// <summary>One stream, its answers as text: #watch @header revision what.</summary>
+    /// <summary>One stream, its responses as text: #watch @header revision what.</summary>
     internal sealed class WatchCall(TestNode node) : IDisposable
     {
         private readonly CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));

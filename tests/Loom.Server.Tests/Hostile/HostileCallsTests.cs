@@ -25,7 +25,7 @@ internal sealed class HostileCallsTests
     // What a client may not see: a handler that threw.
     private const string Thrown = "Exception was thrown by handler";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(300);
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create<byte[]>(bytes => bytes, bytes => bytes);
 
     [Test]
@@ -147,8 +147,8 @@ internal sealed class HostileCallsTests
     private static async Task CallAsync(CallInvoker calls, MethodDescriptor method, byte[] request)
     {
         string what = $"{method.FullName} {Convert.ToHexString(request)}";
-        using CancellationTokenSource patience = new(Patience);
-        CallOptions options = new(deadline: DateTime.UtcNow.AddSeconds(60), cancellationToken: patience.Token);
+        using CancellationTokenSource timeout = new(Timeout);
+        CallOptions options = new(deadline: DateTime.UtcNow.AddSeconds(60), cancellationToken: timeout.Token);
         try
         {
             GrpcMethod raw = new(
@@ -167,7 +167,7 @@ internal sealed class HostileCallsTests
             using AsyncDuplexStreamingCall<byte[], byte[]> call = calls.AsyncDuplexStreamingCall(raw, null, options);
             await call.RequestStream.WriteAsync(request, CancellationToken.None);
             await call.RequestStream.CompleteAsync();
-            while (await call.ResponseStream.MoveNext(patience.Token)) { }
+            while (await call.ResponseStream.MoveNext(timeout.Token)) { }
         }
         catch (RpcException exception)
         {
@@ -199,14 +199,14 @@ internal sealed class HostileCallsTests
 
     private static async Task PostAsync(HttpClient http, string path, string body)
     {
-        using CancellationTokenSource patience = new(Patience);
+        using CancellationTokenSource timeout = new(Timeout);
         try
         {
             using StringContent content = new(body, Encoding.UTF8, "application/json");
-            using HttpResponseMessage answer = await http.PostAsync(path, content, patience.Token);
-            string text = await answer.Content.ReadAsStringAsync(patience.Token);
+            using HttpResponseMessage response = await http.PostAsync(path, content, timeout.Token);
+            string text = await response.Content.ReadAsStringAsync(timeout.Token);
             Assert.That(
-                answer.StatusCode == HttpStatusCode.InternalServerError
+                response.StatusCode == HttpStatusCode.InternalServerError
                     && text.Contains(Thrown, StringComparison.Ordinal),
                 Is.False,
                 $"{path} {body}: {text}"
@@ -216,7 +216,7 @@ internal sealed class HostileCallsTests
             Assert.That(
                 text,
                 body.Trim().Length == 0 ? Is.Not.Null : Is.Not.Empty,
-                $"{(int)answer.StatusCode} {path} {body}"
+                $"{(int)response.StatusCode} {path} {body}"
             );
         }
         catch (OperationCanceledException) { }

@@ -147,7 +147,7 @@ internal sealed class HostileConnectionsTests
     }
 
     /// <summary>
-    /// Method: over gRPC a watch whose client opens no window for its events, over HTTP a large answer of which no byte
+    /// Method: over gRPC a watch whose client opens no window for its events, over HTTP a large response of which no byte
     /// is read. Both end, and a quiet watch lives on.
     /// </summary>
     [Test]
@@ -156,7 +156,7 @@ internal sealed class HostileConnectionsTests
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = settings.Limits with { AnswerPatience = TimeSpan.FromSeconds(2) },
+                Limits = settings.Limits with { ResponseTimeout = TimeSpan.FromSeconds(2) },
             }
         );
         using GrpcChannel quietChannel = GrpcChannel.ForAddress("http://" + node.Endpoint),
@@ -193,7 +193,7 @@ internal sealed class HostileConnectionsTests
 
     /// <summary>
     /// Other calls go on over the same connection, so neither the kernel nor the server's lowest data rate sees that
-    /// one answer stands still.
+    /// one response stands still.
     /// </summary>
     [Test]
     public async Task An_answer_that_stands_still_ends_beside_others_that_do_not()
@@ -201,7 +201,7 @@ internal sealed class HostileConnectionsTests
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = settings.Limits with { AnswerPatience = TimeSpan.FromSeconds(2) },
+                Limits = settings.Limits with { ResponseTimeout = TimeSpan.FromSeconds(2) },
             }
         );
         await node.Kv.PutAsync(

@@ -90,11 +90,11 @@ internal sealed class LoginFloodTests
             Encoding.UTF8,
             "application/json"
         );
-        using HttpResponseMessage answer = await http.PostAsync(
+        using HttpResponseMessage response = await http.PostAsync(
             new Uri("/v3/auth/authenticate", UriKind.Relative),
             body,
             cancellationToken
         );
-        return answer.StatusCode;
+        return response.StatusCode;
     }
 }

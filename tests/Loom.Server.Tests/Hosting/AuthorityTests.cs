@@ -60,7 +60,7 @@ internal sealed class AuthorityTests
         int byIndex = await http.GetVersionAsync(authority);
         int spelled = await http.GetVersionAsync(authority, spelledName: true);
         Assert.That(
-            await http.AnswersAsync(2),
+            await http.RespondsAsync(2),
             Is.EquivalentTo(new Dictionary<int, string> { [byIndex] = Served, [spelled] = Served })
         );
     }
@@ -92,7 +92,7 @@ internal sealed class AuthorityTests
         using RawHttp2 http = await RawHttp2.ConnectAsync(node.Endpoint);
         await http.GetVersionAsync(authority);
         Assert.That(
-            async () => await http.AnswersAsync(1),
+            async () => await http.RespondsAsync(1),
             Throws.TypeOf<IOException>().With.Message.EqualTo("goaway 1")
         );
     }
@@ -128,7 +128,7 @@ internal sealed class AuthorityTests
                 expected.Add(await http.GetVersionAsync(authorities[which]), which < 3 ? Served : Misdirected);
             }
 
-            Assert.That(await http.AnswersAsync(expected.Count), Is.EquivalentTo(expected));
+            Assert.That(await http.RespondsAsync(expected.Count), Is.EquivalentTo(expected));
         }
     }
 }

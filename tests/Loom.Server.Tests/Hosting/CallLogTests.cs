@@ -13,7 +13,7 @@ namespace Loom.Server.Tests.Hosting;
 internal sealed class CallLogTests
 {
     /// <summary>
-    /// Method: write to an answer that is completed, as gRPC does, and log what Kestrel throws as gRPC logs it.
+    /// Method: write to a response that is completed, as gRPC does, and log what Kestrel throws as gRPC logs it.
     /// </summary>
     [Test]
     public async Task What_Kestrel_refuses_after_a_deadline_is_not_logged()

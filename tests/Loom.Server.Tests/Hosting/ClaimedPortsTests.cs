@@ -16,11 +16,11 @@ internal sealed class ClaimedPortsTests
         ServeSettings settings = new() { ListenClientUrls = [url] };
         using (NodeServer.RequireFreePorts(settings))
         {
-            ConfigurationException fault = Assert.Throws<ConfigurationException>(() =>
+            ConfigurationException exception = Assert.Throws<ConfigurationException>(() =>
                 NodeServer.RequireFreePorts(settings).Dispose()
             )!;
             Assert.That(
-                (fault.Message, fault.Fix),
+                (exception.Message, exception.Fix),
                 Is.EqualTo(
                     (
                         $"cannot listen on {url}: the port is in use",

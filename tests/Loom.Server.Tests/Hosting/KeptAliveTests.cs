@@ -39,7 +39,7 @@ internal sealed class KeptAliveTests
             i++
         )
         {
-            // For a moment it is the timer of a retransmission: the answer is not acknowledged yet.
+            // For a moment it is the timer of a retransmission: the response is not acknowledged yet.
             await Task.Delay(50);
             timers =
             [

@@ -13,7 +13,7 @@ namespace Loom.Server.Tests.Hosting;
 [TestFixture]
 internal sealed class NodeHostStopTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Goal: each part of a stop may take long, and the whole still fits (N5). Method: a leader whose hand-over no
@@ -39,20 +39,20 @@ internal sealed class NodeHostStopTests
         NodeHost host = new(settings, (_, _, _) => Task.FromResult(slow), output.Writer, time);
         Task<int> run = host.RunAsync(stop.Token);
         using GrpcChannel channel = GrpcChannel.ForAddress($"http://127.0.0.1:{port}");
-        await ((SlowStore)slow).Ready.Task.WaitAsync(Patience);
+        await ((SlowStore)slow).Ready.Task.WaitAsync(Timeout);
         Task<RangeResponse> endless = new KV.KVClient(channel)
             .RangeAsync(new RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("k") })
             .ResponseAsync;
-        await ((SlowStore)slow).Called.Task.WaitAsync(Patience);
+        await ((SlowStore)slow).Called.Task.WaitAsync(Timeout);
 
         await stop.CancelAsync();
-        await ((SlowStore)slow).HandingOver.Task.WaitAsync(Patience);
+        await ((SlowStore)slow).HandingOver.Task.WaitAsync(Timeout);
         time.Advance(TimeSpan.FromMilliseconds(900));
         Assert.That(output.Read, Does.Contain("leadership was not handed over").After(60_000, 10));
         time.Advance(TimeSpan.FromMilliseconds(1000));
-        await ((SlowStore)slow).Closing.Task.WaitAsync(Patience);
+        await ((SlowStore)slow).Closing.Task.WaitAsync(Timeout);
         time.Advance(SlowStore.TimeToClose);
-        Assert.That(await run.WaitAsync(Patience), Is.Zero);
+        Assert.That(await run.WaitAsync(Timeout), Is.Zero);
         Assert.That(output.Read(), Does.Contain("loom: stopped").And.Not.Contain("not closed within"));
         Assert.That(async () => await endless, Throws.InstanceOf<Grpc.Core.RpcException>());
         await inner.DisposeAsync();
@@ -126,7 +126,7 @@ internal sealed class NodeHostStopTests
             }
 
             Store.HandingOver.TrySetResult();
-            return new ValueTask(Task.Delay(Timeout.Infinite, (CancellationToken)args![1]!));
+            return new ValueTask(Task.Delay(System.Threading.Timeout.Infinite, (CancellationToken)args![1]!));
         }
     }
 }

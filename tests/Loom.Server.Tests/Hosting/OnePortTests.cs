@@ -63,8 +63,8 @@ internal sealed class OnePortTests
             await stream.WriteAsync(new[] { b });
         }
 
-        string answer = await new StreamReader(stream).ReadToEndAsync();
-        Assert.That(answer, Does.StartWith(method == "GET" ? "HTTP/1.1 200" : "HTTP/1.1 405"));
+        string response = await new StreamReader(stream).ReadToEndAsync();
+        Assert.That(response, Does.StartWith(method == "GET" ? "HTTP/1.1 200" : "HTTP/1.1 405"));
     }
 
     [Test]

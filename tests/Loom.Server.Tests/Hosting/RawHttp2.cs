@@ -20,7 +20,7 @@ internal sealed class RawHttp2 : IDisposable
         Acknowledgement = 1,
         EndHeaders = 4;
     private readonly TcpClient client = new() { NoDelay = true };
-    private readonly CancellationTokenSource patience = new(TimeSpan.FromSeconds(60));
+    private readonly CancellationTokenSource timeout = new(TimeSpan.FromSeconds(60));
     private int lastStream = -1;
 
     public static async Task<RawHttp2> ConnectAsync(string endpoint)
@@ -76,9 +76,9 @@ internal sealed class RawHttp2 : IDisposable
         byte[] header = new byte[9];
         while (true)
         {
-            await Stream.ReadExactlyAsync(header, patience.Token);
+            await Stream.ReadExactlyAsync(header, timeout.Token);
             byte[] payload = new byte[(header[0] << 16) | (header[1] << 8) | header[2]];
-            await Stream.ReadExactlyAsync(payload, patience.Token);
+            await Stream.ReadExactlyAsync(payload, timeout.Token);
             if (
                 BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(5)) == stream
                 && (header[3] == ResetStream || (header[4] & EndStream) != 0)
@@ -119,20 +119,20 @@ internal sealed class RawHttp2 : IDisposable
     {
         client.Client.Shutdown(SocketShutdown.Send);
         byte[] rest = new byte[4096];
-        while (await client.Client.ReceiveAsync(rest, patience.Token) > 0) { }
+        while (await client.Client.ReceiveAsync(rest, timeout.Token) > 0) { }
     }
 
     /// <summary>What became of this many streams: "200", "refused" or "reset CODE".</summary>
     /// <exception cref="IOException">The server ended the connection ("goaway CODE").</exception>
-    public async Task<Dictionary<int, string>> AnswersAsync(int count)
+    public async Task<Dictionary<int, string>> RespondsAsync(int count)
     {
-        Dictionary<int, string> answers = new();
+        Dictionary<int, string> responses = new();
         byte[] header = new byte[9];
-        while (answers.Count < count)
+        while (responses.Count < count)
         {
-            await Stream.ReadExactlyAsync(header, patience.Token);
+            await Stream.ReadExactlyAsync(header, timeout.Token);
             byte[] payload = new byte[(header[0] << 16) | (header[1] << 8) | header[2]];
-            await Stream.ReadExactlyAsync(payload, patience.Token);
+            await Stream.ReadExactlyAsync(payload, timeout.Token);
             int stream = BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(5));
             switch (header[3])
             {
@@ -141,10 +141,10 @@ internal sealed class RawHttp2 : IDisposable
                     break;
                 case Headers:
                     // HPACK has one byte for :status 200.
-                    answers.Add(stream, payload[0] == 0x88 ? "200" : "refused");
+                    responses.Add(stream, payload[0] == 0x88 ? "200" : "refused");
                     break;
                 case ResetStream:
-                    answers.Add(stream, $"reset {BinaryPrimitives.ReadInt32BigEndian(payload)}");
+                    responses.Add(stream, $"reset {BinaryPrimitives.ReadInt32BigEndian(payload)}");
                     break;
                 case GoAway:
                     throw new IOException($"goaway {BinaryPrimitives.ReadInt32BigEndian(payload.AsSpan(4))}");
@@ -154,13 +154,13 @@ internal sealed class RawHttp2 : IDisposable
             }
         }
 
-        return answers;
+        return responses;
     }
 
     public void Dispose()
     {
         client.Dispose();
-        patience.Dispose();
+        timeout.Dispose();
     }
 
     private NetworkStream Stream => client.GetStream();
@@ -181,6 +181,6 @@ internal sealed class RawHttp2 : IDisposable
             .. payload,
         ];
         BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(5), stream);
-        return Stream.WriteAsync(frame, patience.Token).AsTask();
+        return Stream.WriteAsync(frame, timeout.Token).AsTask();
     }
 }

@@ -98,7 +98,7 @@ internal sealed class ServedCluster : IAsyncDisposable
         nodes[i] = null;
     }
 
-    /// <summary>Asks until the answer is good; fails after a minute.</summary>
+    /// <summary>Asks until the response is good; fails after a minute.</summary>
     public static async Task<T> UntilAsync<T>(Func<Task<T>> get, Func<T, bool> good, Func<string>? told = null)
     {
         for (int i = 0; i < 1_200; i++)

@@ -68,7 +68,7 @@ internal sealed class TestNode : IAsyncDisposable
     /// </summary>
     public async Task StopPortAsync()
     {
-        Server.StreamsPatience = TimeSpan.FromMinutes(1);
+        Server.StreamsTimeout = TimeSpan.FromMinutes(1);
         long began = Environment.TickCount64;
         await Server.StopAsync(CancellationToken.None);
         Assert.That(Environment.TickCount64 - began, Is.LessThan(50_000), "a stream did not end by itself");

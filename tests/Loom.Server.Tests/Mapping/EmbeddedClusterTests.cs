@@ -39,8 +39,8 @@ internal sealed class EmbeddedClusterTests
         {
             await ServedCluster.UntilAsync(
                 () => member.AskAsync(member.Web + "/readyz"),
-                answer =>
-                    answer.Status == HttpStatusCode.OK
+                response =>
+                    response.Status == HttpStatusCode.OK
                     && member.Store.Status.Configuration.Members.All(known => known.ClientUrls.Count > 0)
             );
         }

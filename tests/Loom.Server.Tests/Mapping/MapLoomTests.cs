@@ -37,13 +37,16 @@ internal sealed class MapLoomTests
         string[] probes = [member.Web + "/readyz", member.Web + "/lb/write", member.Client + "/readyz"];
         foreach (string probe in probes)
         {
-            await ServedCluster.UntilAsync(() => member.AskAsync(probe), answer => answer.Status == HttpStatusCode.OK);
+            await ServedCluster.UntilAsync(
+                () => member.AskAsync(probe),
+                response => response.Status == HttpStatusCode.OK
+            );
         }
 
         member.App.Lifetime.StopApplication();
 
         RpcException? end = await Assert.ThrowsAsync<RpcException>(() =>
-            watch.ResponseStream.MoveNext().WaitAsync(WebMember.Patience)
+            watch.ResponseStream.MoveNext().WaitAsync(WebMember.Timeout)
         );
         Assert.That(end!.StatusCode, Is.EqualTo(StatusCode.Unavailable));
         foreach (string probe in probes)
@@ -61,14 +64,14 @@ internal sealed class MapLoomTests
         await using WebMember member = await StartAsync(new WebMember());
         using RawHttp2 client = await RawHttp2.ConnectAsync(member.ClientAddress);
 
-        // This stream ends only with its client. The answer behind it shows that the server has taken it.
+        // This stream ends only with its client. The response behind it shows that the server has taken it.
         await client.OpenCallAsync("/grpc.reflection.v1.ServerReflection/ServerReflectionInfo");
         Assert.That(
             await client.EndOfAsync(await client.CallAsync("/grpc.health.v1.Health/Check", [])),
             Is.EqualTo("done")
         );
 
-        await member.App.StopAsync().WaitAsync(WebMember.Patience);
+        await member.App.StopAsync().WaitAsync(WebMember.Timeout);
     }
 
     [Test]
@@ -221,7 +224,7 @@ internal sealed class MapLoomTests
             .App.Services.GetServices<IHostedService>()
             .OfType<Loom.AspNetCore.Mapping.EndpointService>()
             .Single();
-        await service.ExecuteTask!.WaitAsync(WebMember.Patience);
+        await service.ExecuteTask!.WaitAsync(WebMember.Timeout);
         return member.Log.Lines;
     }
 }

@@ -33,7 +33,7 @@ internal sealed class OverlappedStartTests
         }
 
         await old.DisposeAsync();
-        using CancellationTokenSource limit = new(WebMember.Patience);
+        using CancellationTokenSource limit = new(WebMember.Timeout);
         while ((await member.AskAsync(member.Client + "/readyz")).Status != HttpStatusCode.OK)
         {
             await Task.Delay(20, limit.Token);

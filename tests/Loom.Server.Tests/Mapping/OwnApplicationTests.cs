@@ -108,7 +108,7 @@ internal sealed class OwnApplicationTests
             large,
             new Metadata { { "looked-at", "1" } }
         );
-        Assert.That(await afterPut.Task.WaitAsync(WebMember.Patience), Is.EqualTo((false, true)));
+        Assert.That(await afterPut.Task.WaitAsync(WebMember.Timeout), Is.EqualTo((false, true)));
 
         Assert.That(
             (await CheckAsync(member.Client)).Status,

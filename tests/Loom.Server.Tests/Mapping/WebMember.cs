@@ -14,10 +14,10 @@ namespace Loom.Server.Tests.Mapping;
 /// <summary>A real web application with a public port and a client endpoint. A test adds its services and routes.</summary>
 internal sealed class WebMember : IAsyncDisposable
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     private readonly int[] ports = FreePorts.Take(2);
-    private readonly HttpClient http = new() { Timeout = Patience };
+    private readonly HttpClient http = new() { Timeout = Timeout };
     private readonly List<GrpcChannel> channels = [];
     private WebApplication? app;
 
@@ -36,7 +36,7 @@ internal sealed class WebMember : IAsyncDisposable
         Builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = all, ContentRootPath = Folder });
         Builder.Logging.ClearProviders().SetMinimumLevel(LogLevel.Warning).AddProvider(new Lines(Log));
 
-        // Far beyond the patience of a test: a stop that waits for this fails.
+        // Far beyond the timeout of a test: a stop that waits for this fails.
         Builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(10));
     }
 
@@ -102,7 +102,7 @@ internal sealed class WebMember : IAsyncDisposable
         {
             if (app.Lifetime.ApplicationStarted.IsCancellationRequested)
             {
-                await app.StopAsync().WaitAsync(Patience);
+                await app.StopAsync().WaitAsync(Timeout);
             }
 
             await app.DisposeAsync();

@@ -353,7 +353,7 @@ internal sealed class ClientTlsTests
     }
 
     /// <summary>
-    /// Goal: who does what each hint says gets an answer in the end. Method: from a cleartext call on, each hint is
+    /// Goal: who does what each hint says gets a response in the end. Method: from a cleartext call on, each hint is
     /// taken at its word.
     /// </summary>
     [Test]

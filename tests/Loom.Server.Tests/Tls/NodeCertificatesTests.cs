@@ -72,7 +72,7 @@ internal sealed class NodeCertificatesTests
         Assert.That(File.ReadAllText(folder["server.key"]), Is.EqualTo(before));
     }
 
-    /// <summary>etcd's answer: it serves, and warns.</summary>
+    /// <summary>etcd's response: it serves, and warns.</summary>
     [Test]
     public void A_certificate_without_an_https_url_is_left_out_with_a_warning()
     {

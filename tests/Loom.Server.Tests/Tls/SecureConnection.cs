@@ -26,8 +26,8 @@ internal sealed class SecureConnection : IDisposable
     public string Ask(string request)
     {
         stream.Write(Encoding.ASCII.GetBytes(request));
-        byte[] answer = new byte[4096];
-        return Encoding.ASCII.GetString(answer, 0, stream.Read(answer));
+        byte[] response = new byte[4096];
+        return Encoding.ASCII.GetString(response, 0, stream.Read(response));
     }
 
     public void Dispose()

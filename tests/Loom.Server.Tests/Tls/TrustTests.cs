@@ -158,7 +158,7 @@ internal sealed class TrustTests
     {
         FakeTimeProvider time = new();
         DateTimeOffset now = time.GetUtcNow();
-        CertificateFacts facts = new()
+        CertificateReport facts = new()
         {
             Use = "peer CA",
             NotBefore = now.AddDays(-335),

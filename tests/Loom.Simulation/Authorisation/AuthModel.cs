@@ -11,7 +11,7 @@ using Loom.Store.Rules;
 using Loom.Store.State;
 using Loom.Testing.Storage;
 
-namespace Loom.Simulation.Authorisation;
+namespace Loom.Simulation.Authorization;
 
 /// <summary>The machine permitted what the rules forbid, or the reverse.</summary>
 internal sealed class AuthViolationException(string message) : Exception(message);
@@ -106,11 +106,11 @@ internal sealed class AuthModel : IDisposable
             expected != 0
                 ? (Seen.Denied + 1, Seen.Permitted)
                 : (Seen.Denied, Seen.Permitted + (command.Caller is null ? 0 : 1));
-        if (renewals is not null && results[0].Result is RenewResult answer)
+        if (renewals is not null && results[0].Result is RenewResult response)
         {
             long[] denied =
             [
-                .. ((LeaseRenewCommand)command).Ids.Where((_, i) => answer.Seconds[i] == RenewResult.Denied),
+                .. ((LeaseRenewCommand)command).Ids.Where((_, i) => response.Seconds[i] == RenewResult.Denied),
             ];
             Require(
                 denied.SequenceEqual(renewals),
@@ -256,10 +256,10 @@ internal sealed class AuthModel : IDisposable
         operation switch
         {
             PutOperation put => May(user, KeyRange.Single(put.Key), writes: true)
-                && (!put.PreviousPair || May(user, KeyRange.Single(put.Key), writes: false))
+                && (!put.PreviousValue || May(user, KeyRange.Single(put.Key), writes: false))
                 && (put.Lease == 0 || MayUse(user, put.Lease)),
             DeleteOperation delete => May(user, delete.Range, writes: true)
-                && (!delete.PreviousPairs || May(user, delete.Range, writes: false)),
+                && (!delete.PreviousValues || May(user, delete.Range, writes: false)),
             RangeOperation range => May(user, range.Query.Range, writes: false),
             NestedOperation nested => nested.Transaction.Compares.All(compare =>
                 May(user, compare.Range, writes: false)
@@ -305,7 +305,7 @@ internal sealed class AuthModel : IDisposable
         return random.Below(100) switch
         {
             < 15 => new PutCommand(Put()) { Caller = caller },
-            < 25 => new DeleteCommand(new DeleteOperation(Range()) { PreviousPairs = random.Chance(0.5) })
+            < 25 => new DeleteCommand(new DeleteOperation(Range()) { PreviousValues = random.Chance(0.5) })
             {
                 Caller = caller,
             },
@@ -358,7 +358,7 @@ internal sealed class AuthModel : IDisposable
     private PutOperation Put() =>
         new(Key(), "v"u8.ToArray())
         {
-            PreviousPair = random.Below(4) == 0,
+            PreviousValue = random.Below(4) == 0,
             Lease = random.Below(3) == 0 ? 1 + random.Below(3) : 0,
         };
 
@@ -387,14 +387,14 @@ internal sealed class AuthModel : IDisposable
                 random.Below(depth > 0 ? 8 : 6) switch
                 {
                     0 or 1 => new RangeOperation(new RangeQuery(Range())),
-                    2 => new DeleteOperation(Range()) { PreviousPairs = random.Chance(0.5) },
+                    2 => new DeleteOperation(Range()) { PreviousValues = random.Chance(0.5) },
                     6 or 7 => new NestedOperation(Transaction(depth - 1)),
                     _ => Put(),
                 }
             );
         }
 
-        // A key is put once in a transaction, or it is refused before anybody is judged: with five keys most would be.
+        // A key is put once in a transaction, or it is refused before anybody is checked: with five keys most would be.
         return operations.Count(one => one is PutOperation) + operations.Count(one => one is DeleteOperation) > 1
             ? [operations[0]]
             : operations;

@@ -1,7 +1,7 @@
 using Loom.Raft.Diagnostics;
 using NUnit.Framework;
 
-namespace Loom.Simulation.Authorisation;
+namespace Loom.Simulation.Authorization;
 
 /// <summary>
 /// The rules of authorisation (A1, A3), proven at the machine: who may do what depends on no network and no disk, so a

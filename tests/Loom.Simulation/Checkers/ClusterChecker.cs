@@ -60,7 +60,7 @@ internal sealed class ClusterChecker(
 )
 {
     private readonly SortedDictionary<long, (int Member, int Life)> leaders = [];
-    private readonly Dictionary<(long Index, long Term), EntryFacts> entries = [];
+    private readonly Dictionary<(long Index, long Term), EntryReport> entries = [];
     private readonly Dictionary<long, (long Stamp, long Since)> timeBases = [];
     private readonly List<Committed> committed = [default];
     private readonly Dictionary<long, (UInt128 Hash, int Member)> applyHashes = [];
@@ -422,7 +422,7 @@ internal sealed class ClusterChecker(
         // position agree before it.
         long previousTerm = member.Terms[^1];
         ulong hash = XxHash3.HashToUInt64(entry.Body.Span, ((long)entry.Kind << 56) ^ entry.ClusterTime);
-        if (!entries.TryGetValue((entry.Index, entry.Term), out EntryFacts facts))
+        if (!entries.TryGetValue((entry.Index, entry.Term), out EntryReport facts))
         {
             CheckClusterTime(entry, previousTerm);
             entries[(entry.Index, entry.Term)] = new(
@@ -464,7 +464,7 @@ internal sealed class ClusterChecker(
     /// </summary>
     private void CheckClusterTime(Entry entry, long previousTerm)
     {
-        long before = entries.TryGetValue((entry.Index - 1, previousTerm), out EntryFacts previous)
+        long before = entries.TryGetValue((entry.Index - 1, previousTerm), out EntryReport previous)
             ? previous.ClusterTime
             : 0;
         if (!timeBases.TryGetValue(entry.Term, out (long Stamp, long Since) origin))
@@ -612,7 +612,7 @@ internal sealed class ClusterChecker(
 
         for (long index = member.Commit + 1; index <= view.Commit; index++)
         {
-            EntryFacts facts = entries[(index, member.Terms[(int)index])];
+            EntryReport facts = entries[(index, member.Terms[(int)index])];
             if (index < committed.Count)
             {
                 if (committed[(int)index].Term != member.Terms[(int)index] || committed[(int)index].Hash != facts.Hash)
@@ -772,7 +772,7 @@ internal sealed class ClusterChecker(
         }
     }
 
-    private readonly record struct EntryFacts(
+    private readonly record struct EntryReport(
         long PreviousTerm,
         ulong Hash,
         long ClusterTime,

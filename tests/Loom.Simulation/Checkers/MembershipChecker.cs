@@ -97,20 +97,20 @@ internal sealed class MembershipChecker(Configuration initial)
     /// <summary>
     /// A member answers a change that another one has sent to it. Only the leader of that term decides, and only once.
     /// </summary>
-    public void Decided(ForwardChangeOutcome answer, bool leads)
+    public void Decided(ForwardChangeOutcome response, bool leads)
     {
-        if (answer.Outcome.Error == RaftErrorCode.NotLeader)
+        if (response.Outcome.Error == RaftErrorCode.NotLeader)
         {
             return;
         }
 
-        if (decided.TryGetValue((answer.From, answer.To, answer.Term, answer.Tag), out MembershipOutcome first))
+        if (decided.TryGetValue((response.From, response.To, response.Term, response.Tag), out MembershipOutcome first))
         {
-            if (first != answer.Outcome)
+            if (first != response.Outcome)
             {
                 throw new SimulationFailure(
                     "two-answers",
-                    $"{answer.From} answers {answer.To} with {answer.Outcome}, and before with {first}"
+                    $"{response.From} answers {response.To} with {response.Outcome}, and before with {first}"
                 );
             }
 
@@ -121,14 +121,14 @@ internal sealed class MembershipChecker(Configuration initial)
         {
             throw new SimulationFailure(
                 "decided-by-follower",
-                $"{answer.From} does not lead term {answer.Term} and decides a change of the members: {answer.Outcome}"
+                $"{response.From} does not lead term {response.Term} and decides a change of the members: {response.Outcome}"
             );
         }
 
-        decided.Add((answer.From, answer.To, answer.Term, answer.Tag), answer.Outcome);
+        decided.Add((response.From, response.To, response.Term, response.Tag), response.Outcome);
     }
 
-    /// <summary>A caller has its answer.</summary>
+    /// <summary>A caller has its response.</summary>
     public void Answered(MembershipChange change, MembershipOutcome outcome)
     {
         if (outcome.Succeeded)

@@ -4,10 +4,10 @@ using Loom.Simulation.History;
 namespace Loom.Simulation.Checkers;
 
 /// <summary>
-/// Linearizability by revisions, in O(n log n): every answer carries the store's revision, so the store itself names
-/// the order, and the history passes if that order is a witness. Four questions: are revisions unique, do they respect
-/// real time, does each answer equal the state at its revision, and has each revision exactly one cause?
-/// What this trusts (that a revision in an answer means something) the search on a sample does not
+/// Linearizability by revisions, in O(n log n): every response carries the store's revision, so the store itself names
+/// the order, and the history passes if that order is a witness. Four requests: are revisions unique, do they respect
+/// real time, does each response equal the state at its revision, and has each revision exactly one cause?
+/// What this trusts (that a revision in a response means something) the search on a sample does not
 /// (<see cref="SearchChecker"/>).
 /// </summary>
 internal static class RevisionChecker

@@ -11,7 +11,7 @@ namespace Loom.Simulation.Checkers;
 /// </summary>
 internal sealed class VoteChecker(SimCluster cluster)
 {
-    private readonly long patience = cluster.Swarm.Patience;
+    private readonly long timeout = cluster.Swarm.Timeout;
     private readonly SortedDictionary<MemberId, long> awayAt = [];
     private MemberId[] voters = [];
     private long changedAt = long.MinValue;
@@ -24,7 +24,7 @@ internal sealed class VoteChecker(SimCluster cluster)
         awayAt.Clear();
     }
 
-    public void Look(
+    public void Tick(
         Configuration current,
         Configuration? wanted,
         SimMember leader,
@@ -50,7 +50,7 @@ internal sealed class VoteChecker(SimCluster cluster)
         }
 
         Require(
-            changedAt == long.MinValue || now - changedAt >= 2 * patience,
+            changedAt == long.MinValue || now - changedAt >= 2 * timeout,
             "votes-change-too-often",
             "the voters have just changed"
         );
@@ -78,14 +78,14 @@ internal sealed class VoteChecker(SimCluster cluster)
             "two more votes let no further member be lost"
         );
         Require(
-            !endsLoan || voters.All(id => id == leader.Id || WellFor(id) >= 10 * patience),
+            !endsLoan || voters.All(id => id == leader.Id || WellFor(id) >= 10 * timeout),
             "vote-back-too-early",
             "additional votes end, though a voter was away a moment ago"
         );
         foreach (PeerView loser in peers.Where(p => taken.Contains(p.Id) && !IsWell(p, now)))
         {
             Require(
-                Math.Max(now - loser.LastHeard, loser.StalledFor) >= patience,
+                Math.Max(now - loser.LastHeard, loser.StalledFor) >= timeout,
                 "vote-lost-too-early",
                 "a voter was heard a moment ago"
             );
@@ -99,7 +99,7 @@ internal sealed class VoteChecker(SimCluster cluster)
                 current.Find(winner.Id)!.Role != MemberRole.Suspended
                     || taken.Any(id => peers.Any(p => p.Id == id && !IsWell(p, now)))
                     || beginsLoan
-                    || WellFor(winner.Id) >= (after.AnyDatacenters > before.AnyDatacenters ? 1 : 10) * patience,
+                    || WellFor(winner.Id) >= (after.AnyDatacenters > before.AnyDatacenters ? 1 : 10) * timeout,
                 "vote-back-too-early",
                 "a member gets its vote back that was away a moment ago"
             );

@@ -69,7 +69,7 @@ internal sealed class Connections(SimCluster cluster, SimRandom random)
         }
     }
 
-    /// <summary>A link was cut: the connection ends when a side loses patience.</summary>
+    /// <summary>A link was cut: the connection ends when a side loses timeout.</summary>
     public void LinkCut(int a, int b)
     {
         cluster.Scheduler.After(random.Between(1, 4) * cluster.Swarm.ElectionTimeout, () =>
@@ -94,8 +94,8 @@ internal sealed class Connections(SimCluster cluster, SimRandom random)
         cluster.Network.BreakStream(a, b);
         cluster.Network.BreakStream(b, a);
         (MemberId first, MemberId second) = (cluster.Members[a].Id, cluster.Members[b].Id);
-        Tell(a, lane => new PeerDisconnected(second, lane));
-        Tell(b, lane => new PeerDisconnected(first, lane));
+        Tell(a, channel => new PeerDisconnected(second, channel));
+        Tell(b, channel => new PeerDisconnected(first, channel));
         RetrySoon(a, b);
     }
 
@@ -134,8 +134,8 @@ internal sealed class Connections(SimCluster cluster, SimRandom random)
         up[Pair(a, b)] = true;
         cluster.Trace.Add(a, "is connected to n{0}", b);
         (MemberId first, MemberId second) = (cluster.Members[a].Id, cluster.Members[b].Id);
-        Tell(a, lane => new PeerConnected(second, lane));
-        Tell(b, lane => new PeerConnected(first, lane));
+        Tell(a, channel => new PeerConnected(second, channel));
+        Tell(b, channel => new PeerConnected(first, channel));
     }
 
     /// <summary>Each remembers the other (E1). Where members move, each dials the other, and both must agree.</summary>
@@ -152,7 +152,7 @@ internal sealed class Connections(SimCluster cluster, SimRandom random)
     }
 
     /// <summary>Within 5 ms, so always before the next connection of the pair can rise.</summary>
-    private void Tell(int number, Func<PeerLane, ReplicaEvent> what)
+    private void Tell(int number, Func<PeerChannel, ReplicaEvent> what)
     {
         SimMember member = cluster.Members[number];
         if (!member.IsUp)
@@ -165,8 +165,8 @@ internal sealed class Connections(SimCluster cluster, SimRandom random)
         {
             if (member.IsUp && member.Life == life)
             {
-                member.Process.Post(what(PeerLane.Control));
-                member.Process.Post(what(PeerLane.Forward));
+                member.Process.Post(what(PeerChannel.Control));
+                member.Process.Post(what(PeerChannel.Forward));
             }
         });
     }

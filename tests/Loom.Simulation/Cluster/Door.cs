@@ -9,9 +9,9 @@ namespace Loom.Simulation.Cluster;
 internal static class Door
 {
     /// <summary>
-    /// E1: a lane comes once both know whose directory has the other's id, and there is none for another directory.
+    /// E1: a channel comes once both know whose directory has the other's id, and there is none for another directory.
     /// </summary>
-    public static bool HasLane(SimMember a, SimMember b) => !a.IsUp || !b.IsUp || (Greets(a, b) && Greets(b, a));
+    public static bool HasChannel(SimMember a, SimMember b) => !a.IsUp || !b.IsUp || (Greets(a, b) && Greets(b, a));
 
     private static bool Greets(SimMember receiver, SimMember sender) =>
         !sender.HasLostItsPlace(receiver.Process.Core.Configuration)

@@ -44,7 +44,7 @@ internal sealed class Greeting
             ),
             (ulong)member.Life,
             recovered.Configurations[0].Configuration,
-            new Standing(entry, entry.ClientUrls)
+            new LocalMemberState(entry, entry.ClientUrls)
             {
                 Listed =
                 [
@@ -72,7 +72,7 @@ internal sealed class Greeting
         formation.Targets.FirstOrDefault(target => target.Id == other.Id) is { } target
         && (Dial(target.Id, target.Urls) || Dial(target.Id, target.Elsewhere));
 
-    /// <summary>After every step, as Host/MembershipDuties does it.</summary>
+    /// <summary>After every step, as Host/MembershipTasks does it.</summary>
     public void Tell()
     {
         RaftCore core = process.Core;
@@ -169,16 +169,16 @@ internal sealed class Greeting
             return false;
         }
 
-        PeerHello hello = formation.Hello(id, LaneKind.Control) with { Speaks = setup.Speaks };
-        HelloAnswer answer = there.Process.Greeting!.Judge(hello) with { DialledAt = urls };
-        HelloVerdict verdict = formation.Answered(id, answer).Verdict;
+        PeerHello hello = formation.Hello(id, ChannelKind.Control) with { Speaks = setup.Speaks };
+        HelloResponse response = there.Process.Greeting!.Validate(hello) with { DialledAt = urls };
+        HelloVerdict verdict = formation.Answered(id, response).Verdict;
         cluster.Trace.Add(member.Number, "greets n{0}: verdict {1}", there.Number, (int)verdict);
         return verdict == HelloVerdict.Accepted;
     }
 
-    private HelloAnswer Judge(PeerHello hello)
+    private HelloResponse Validate(PeerHello hello)
     {
-        HelloAnswer answer = formation.Judge(hello, out _);
-        return answer with { Self = answer.Self with { Speaks = setup.Speaks } };
+        HelloResponse response = formation.Validate(hello, out _);
+        return response with { Self = response.Self with { Speaks = setup.Speaks } };
     }
 }

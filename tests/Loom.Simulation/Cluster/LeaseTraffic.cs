@@ -8,7 +8,7 @@ namespace Loom.Simulation.Cluster;
 /// <summary>
 /// Leases of a few ids, through any member: granted, renewed, revoked, and keys put with them. And anybody says at any
 /// time that they shall end: a leader that was deposed, one that believes in another time.
-/// Nobody waits for answers: what the entries do is judged where they are applied.
+/// Nobody waits for responses: what the entries do is checked where they are applied.
 /// </summary>
 internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)
 {

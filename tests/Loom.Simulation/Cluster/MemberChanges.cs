@@ -20,7 +20,7 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
 
     public bool AreOn => cluster.Swarm.ChangeEvery > 0;
 
-    /// <summary>Every caller has its answer.</summary>
+    /// <summary>Every caller has its response.</summary>
     public bool AreAnswered => open == 0;
 
     public void Start()
@@ -52,13 +52,13 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
 
     /// <summary>
     /// In a healed cluster a caller learns what became of its change: it is made, or it is refused with a reason. Where
-    /// the change takes out the member that was asked, its end is the answer.
+    /// the change takes out the member that was asked, its end is the response.
     /// </summary>
     public void AskUntilDecided(SimMember member, Action decided)
     {
         if (proofs.Chance(0.3))
         {
-            ProveOnceAllAreHeard(member, patience: 3, decided);
+            ProveOnceAllAreHeard(member, timeout: 3, decided);
         }
         else
         {
@@ -67,20 +67,20 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
     }
 
     /// <summary>A member that pauses, or is behind, may count as missing. Then the change may lose less (E7).</summary>
-    private void ProveOnceAllAreHeard(SimMember member, int patience, Action decided)
+    private void ProveOnceAllAreHeard(SimMember member, int timeout, Action decided)
     {
         bool isQuiet = cluster.Members.All(m =>
             m.IsUp && !m.Process.IsPaused && m.Applied + 3 >= cluster.Checker.HighestCommit
         );
         cluster.Scheduler.After(6 * cluster.Swarm.ElectionTimeout, () =>
         {
-            if (isQuiet || patience == 0)
+            if (isQuiet || timeout == 0)
             {
                 AskUntilDecided(member, mustProve: isQuiet, decided);
             }
             else
             {
-                ProveOnceAllAreHeard(member, patience - 1, decided);
+                ProveOnceAllAreHeard(member, timeout - 1, decided);
             }
         });
     }
@@ -151,15 +151,15 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
 
             if (random.Chance(0.5) && change.Steps.FirstOrDefault(s => s.Kind == MemberStepKind.Add) is { } added)
             {
-                Undo(added.Id, patience: 50);
+                Undo(added.Id, timeout: 50);
             }
         }
     }
 
     /// <summary>
-    /// Another caller removes a new member as soon as it is one: the first caller may not have its answer yet.
+    /// Another caller removes a new member as soon as it is one: the first caller may not have its response yet.
     /// </summary>
-    private void Undo(MemberId id, int patience) =>
+    private void Undo(MemberId id, int timeout) =>
         cluster.Scheduler.After(random.Between(1, cluster.Swarm.Heartbeat / 5), () =>
         {
             Configuration now = cluster.Checker.Membership.Newest.Configuration;
@@ -167,9 +167,9 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
             MembershipChange change = new([MemberStep.Remove(id)]) { AcceptRisk = "it was a mistake" };
             if (now.Find(id) is null || !member.IsUp)
             {
-                if (patience > 0 && !stopped)
+                if (timeout > 0 && !stopped)
                 {
-                    Undo(id, patience - 1);
+                    Undo(id, timeout - 1);
                 }
             }
             else if (Lost(now) == 0 || now.Find(id)!.Role != MemberRole.Voter)
@@ -178,15 +178,15 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
             }
         });
 
-    /// <summary>The answer is null where the process ends before.</summary>
-    private void Ask(SimMember member, MembershipChange change, long patience, Action<MembershipCompletion?> answered)
+    /// <summary>The response is null where the process ends before.</summary>
+    private void Ask(SimMember member, MembershipChange change, long timeout, Action<MembershipCompletion?> answered)
     {
         open++;
         cluster.Coverage.Changes++;
         cluster.Checker.Membership.Asked(change);
         cluster.Checker.Datacenters.Asked(change);
         cluster.Trace.Add(member.Number, "is asked to change the members: {0} steps", change.Steps.Count);
-        SimMember.Ticket ticket = member.ChangeMembers(change, patience, completion =>
+        SimMember.Ticket ticket = member.ChangeMembers(change, timeout, completion =>
         {
             Ended(completion.Outcome is { Succeeded: true } or { Refusal: not 0 } or { Error: RaftErrorCode.NoQuorum });
             cluster.Trace.Add(

@@ -28,8 +28,8 @@ internal sealed class MemberProcess
     private readonly List<SimMember.Ticket> tickets = [];
     private readonly CheckpointPace pace;
     private readonly List<PeerView> views = [];
-    private readonly LeaderDuties duties;
-    private long dutyAt;
+    private readonly LeaderTasks maintenance;
+    private long taskAt;
     private long checkpointIndex;
     private bool checkpointing;
     private bool ended;
@@ -112,11 +112,11 @@ internal sealed class MemberProcess
         );
         Snapshots = new SnapshotTraffic(member, this, random.Split("snapshots"));
         Votes =
-            cluster.Swarm.Patience > 0
+            cluster.Swarm.Timeout > 0
                 ? new VoteMoves(member, this, cluster.Network.Calm || random.Split("autopilot").Chance(0.85))
                 : null;
         Greeting = cluster.Swarm.MoveEvery > 0 ? new Greeting(member, this, recovered) : null;
-        duties = new LeaderDuties(member, this);
+        maintenance = new LeaderTasks(member, this);
     }
 
     /// <summary>
@@ -332,10 +332,10 @@ internal sealed class MemberProcess
         RememberPeers();
         Votes?.Note();
         Greeting?.Tell();
-        if (Core.Role == RaftRole.Leader && Clock.Now >= dutyAt)
+        if (Core.Role == RaftRole.Leader && Clock.Now >= taskAt)
         {
-            dutyAt = Clock.Now + (2 * cluster.Swarm.Heartbeat);
-            duties.Run(views);
+            taskAt = Clock.Now + (2 * cluster.Swarm.Heartbeat);
+            maintenance.Run(views);
         }
 
         Wake(effects.NextWake);
@@ -635,10 +635,10 @@ internal sealed class MemberProcess
     }
 
     /// <summary>
-    /// Callers' code runs after the step, as it never runs on the loop's thread. An answer that the process did not
+    /// Callers' code runs after the step, as it never runs on the loop's thread. A response that the process did not
     /// live to give is none.
     /// </summary>
-    private void Done(SimMember.Ticket ticket, bool atOnce, Action answer)
+    private void Done(SimMember.Ticket ticket, bool atOnce, Action response)
     {
         if (ticket.IsDone)
         {
@@ -648,7 +648,7 @@ internal sealed class MemberProcess
         ticket.IsDone = true;
         if (atOnce)
         {
-            answer();
+            response();
             return;
         }
 
@@ -660,7 +660,7 @@ internal sealed class MemberProcess
             }
             else
             {
-                answer();
+                response();
             }
         });
     }

@@ -31,8 +31,8 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("full disk", swarm.FullDiskEvery, FillDisks);
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
         Outages outages = new(cluster, random.Split("outages"));
-        Repeat("outage", 3 * swarm.Patience, _ => outages.Begin());
-        Repeat("datacenter loss", swarm.Patience, new DatacenterLoss(cluster).Happen);
+        Repeat("outage", 3 * swarm.Timeout, _ => outages.Begin());
+        Repeat("datacenter loss", swarm.Timeout, new DatacenterLoss(cluster).Happen);
     }
 
     public void Stop()
@@ -436,14 +436,14 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
     {
         long late = cluster.Scheduler.Now + (cluster.Swarm.ElectionTimeout * own.Between(11, 18) / 10);
         cluster.Network.Clog(leader.Number, target.Number, late);
-        bool slowAnswers = own.Chance(0.6);
+        bool slowResponses = own.Chance(0.6);
         cluster.Scheduler.At(late - own.Between(0, cluster.Swarm.ElectionTimeout / 10), () =>
         {
             for (int other = 0; other < cluster.Members.Count && !stopped; other++)
             {
-                if (other != leader.Number && slowAnswers)
+                if (other != leader.Number && slowResponses)
                 {
-                    // Answers to rounds from before the election arrive after the new leader's first commit: they
+                    // Responses to rounds from before the election arrive after the new leader's first commit: they
                     // confirm nothing that was asked since.
                     cluster.Network.Clog(other, leader.Number, late + (cluster.Swarm.ElectionTimeout / 2));
                 }

@@ -9,13 +9,13 @@ internal sealed class Settlement(SimCluster cluster)
 {
     private Configuration Newest => cluster.Checker.Membership.Newest.Configuration;
 
-    public bool IsExpected => cluster.Swarm.Patience > 0 || cluster.Swarm.MoveEvery > 0;
+    public bool IsExpected => cluster.Swarm.Timeout > 0 || cluster.Swarm.MoveEvery > 0;
 
     public void Demand()
     {
-        if (cluster.Swarm.Patience > 0)
+        if (cluster.Swarm.Timeout > 0)
         {
-            Await("votes-away", 60 * cluster.Swarm.Patience, AreVotesBack);
+            Await("votes-away", 60 * cluster.Swarm.Timeout, AreVotesBack);
         }
 
         if (cluster.Swarm.MoveEvery > 0)

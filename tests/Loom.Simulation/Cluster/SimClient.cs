@@ -100,15 +100,15 @@ internal sealed class SimClient
             return;
         }
 
-        long patience = random.Between(2, 60) * cluster.Swarm.Heartbeat;
+        long timeout = random.Between(2, 60) * cluster.Swarm.Heartbeat;
         SimMember.Ticket ticket = operation.IsWrite
-            ? member.Propose(workload.Encode(operation), patience, completion => Completed(operation, completion))
-            : ReadBarrier(member, operation, patience);
+            ? member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion))
+            : ReadBarrier(member, operation, timeout);
         ticket.OnProcessEnd = () =>
             Finish(operation, operation.IsWrite ? OperationStatus.Unknown : OperationStatus.NotApplied);
         if (random.Chance(0.03))
         {
-            cluster.Scheduler.After(random.Tail(patience / 4), () => member.Abandon(ticket));
+            cluster.Scheduler.After(random.Tail(timeout / 4), () => member.Abandon(ticket));
         }
     }
 
@@ -130,10 +130,10 @@ internal sealed class SimClient
     /// R1, seen from above: whatever anybody knew to be committed when the barrier was asked for is applied here when
     /// it holds.
     /// </summary>
-    private SimMember.Ticket ReadBarrier(SimMember member, ClientOperation operation, long patience)
+    private SimMember.Ticket ReadBarrier(SimMember member, ClientOperation operation, long timeout)
     {
         long committed = cluster.Checker.HighestCommit;
-        return member.ReadBarrier(patience, completion =>
+        return member.ReadBarrier(timeout, completion =>
         {
             if (completion.Succeeded && member.Applied < committed)
             {

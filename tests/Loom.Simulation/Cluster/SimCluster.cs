@@ -85,7 +85,7 @@ internal sealed class Coverage
 
     public long ChangesRefused { get; set; }
 
-    /// <summary>Outages that outlast the autopilot's patience, and votes that it has moved.</summary>
+    /// <summary>Outages that outlast the autopilot's timeout, and votes that it has moved.</summary>
     public long Outages { get; set; }
 
     public long VotesMoved { get; set; }
@@ -185,7 +185,7 @@ internal sealed class SimCluster
         Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], [])
         {
             // In most seeds with an autopilot the members can mark stand-ins. In the others they are older.
-            FeatureLevel = Swarm.Patience > 0 && seed % 50 != 39 ? FeatureLevel.StandIns : FeatureLevel.First,
+            FeatureLevel = Swarm.Timeout > 0 && seed % 50 != 39 ? FeatureLevel.StandIns : FeatureLevel.First,
         };
         Checker.Membership = new MembershipChecker(Initial);
         Checker.Datacenters = new DatacenterChecker(Initial);
@@ -234,7 +234,7 @@ internal sealed class SimCluster
     public Moves Moves { get; }
 
     /// <summary>Callers change the voters, or the autopilot does.</summary>
-    public bool VotesMove => Changes.AreOn || Swarm.Patience > 0;
+    public bool VotesMove => Changes.AreOn || Swarm.Timeout > 0;
 
     public Coverage Coverage { get; } = new();
 
@@ -290,7 +290,7 @@ internal sealed class SimCluster
     public void Send(SimMember from, Message message)
     {
         int to = NumberOf(message.To);
-        if (!Door.HasLane(from, Members[to]))
+        if (!Door.HasChannel(from, Members[to]))
         {
             return;
         }
@@ -334,13 +334,13 @@ internal sealed class SimCluster
     /// <summary>Proposals and receipts: a stream between two processes.</summary>
     public void Send(SimMember from, ForwardMessage message)
     {
-        if (message is ForwardChangeOutcome answer)
+        if (message is ForwardChangeOutcome response)
         {
-            Checker.Membership.Decided(answer, from.IsLeader && from.Process.Core.Term == answer.Term);
+            Checker.Membership.Decided(response, from.IsLeader && from.Process.Core.Term == response.Term);
         }
 
         int to = NumberOf(message.To);
-        if (!connections.IsUp(from.Number, to) || !Door.HasLane(from, Members[to]))
+        if (!connections.IsUp(from.Number, to) || !Door.HasChannel(from, Members[to]))
         {
             Trace.Add(from.Number, "has no connection for a message to n{0}", to);
             return;

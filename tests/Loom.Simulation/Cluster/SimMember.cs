@@ -480,7 +480,7 @@ internal sealed class SimMember : IMemberView
         PeerHello hello = Hello(lastIndex) with { Process = (ulong)Life + 1 };
         foreach (SimMember other in Cluster.Members.Where(m => m != this && m.IsUp && Cluster.AreLinked(this, m)))
         {
-            if (MayVote && other.Memory.Judge(hello) is { } what)
+            if (MayVote && other.Memory.Validate(hello) is { } what)
             {
                 return what;
             }
@@ -494,7 +494,7 @@ internal sealed class SimMember : IMemberView
         KnownMembers known = Known;
         return new PeerHello
         {
-            Lane = LaneKind.Control,
+            Channel = ChannelKind.Control,
             TokenHash = 0,
             ClusterId = SimCluster.ClusterId,
             Proposal = 0,
@@ -559,30 +559,30 @@ internal sealed class SimMember : IMemberView
         };
     }
 
-    public Ticket Propose(byte[] payload, long patience, Action<ProposalCompletion> completed)
+    public Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed)
     {
         Ticket ticket = new() { Life = Life };
-        ProposalRequest request = new(payload, Process.Clock.Now + patience, caller: ticket);
+        ProposalRequest request = new(payload, Process.Clock.Now + timeout, caller: ticket);
         (ticket.Proposal, ticket.Proposed) = (request, completed);
         Process.AddTicket(ticket);
         Process.Post(new ProposalRequested(request));
         return ticket;
     }
 
-    public Ticket ReadBarrier(long patience, Action<ReadCompletion> completed)
+    public Ticket ReadBarrier(long timeout, Action<ReadCompletion> completed)
     {
         Ticket ticket = new() { Life = Life };
-        ReadRequest request = new(Process.Clock.Now + patience, ticket);
+        ReadRequest request = new(Process.Clock.Now + timeout, ticket);
         (ticket.Read, ticket.ReadDone) = (request, completed);
         Process.AddTicket(ticket);
         Process.Post(new ReadRequested(request));
         return ticket;
     }
 
-    /// <summary>As RaftNode does it: the change is judged by the newest members, so this one must know them first.</summary>
-    public Ticket ChangeMembers(MembershipChange change, long patience, Action<MembershipCompletion> completed)
+    /// <summary>As RaftNode does it: the change is checked by the newest members, so this one must know them first.</summary>
+    public Ticket ChangeMembers(MembershipChange change, long timeout, Action<MembershipCompletion> completed)
     {
-        long deadline = Process.Clock.Now + patience;
+        long deadline = Process.Clock.Now + timeout;
         Ticket ticket = new() { Life = Life, Changed = completed };
         MembershipRequest request = new(change, deadline, ticket);
         ticket.ReadDone = read =>

@@ -105,12 +105,12 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
         cluster.Scheduler.After(random.Between(1, 10) * cluster.Swarm.ElectionTimeout / 10, () => Ask(mine));
 
     /// <summary>On the source: captures its state, unless it has nothing that helps.</summary>
-    private void Serve(int receiver, long index, Action<byte[]?> answer)
+    private void Serve(int receiver, long index, Action<byte[]?> response)
     {
         if (process.Applied < index)
         {
             process.Post(new LaterStateNeeded(index));
-            answer(null);
+            response(null);
             return;
         }
 
@@ -127,7 +127,7 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
                     }
                 }
 
-                answer(captured is null ? null : SnapshotManifestCodec.Encode(captured.Manifest));
+                response(captured is null ? null : SnapshotManifestCodec.Encode(captured.Manifest));
             })
         );
     }
@@ -162,7 +162,7 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
     }
 
     /// <summary>On the source.</summary>
-    private void Read(ulong id, ReadOnlyMemory<byte> after, Action<bool, StateChunk?> answer)
+    private void Read(ulong id, ReadOnlyMemory<byte> after, Action<bool, StateChunk?> response)
     {
         CapturedSnapshot? captured = given.FirstOrDefault(g => g.Manifest.Id == id);
         StateChunk? chunk = null;
@@ -177,7 +177,7 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
             isThere = false;
         }
 
-        answer(isThere, chunk is null ? null : new StateChunk(chunk.Cursor.ToArray(), chunk.Bytes.ToArray()));
+        response(isThere, chunk is null ? null : new StateChunk(chunk.Cursor.ToArray(), chunk.Bytes.ToArray()));
     }
 
     private void Take(int mine, ReadOnlyMemory<byte> after, bool isThere, StateChunk? chunk)
@@ -263,6 +263,6 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
         });
     }
 
-    /// <summary>On the source: its answer travels back.</summary>
+    /// <summary>On the source: its response travels back.</summary>
     private void FromSource(int from, Action act) => cluster.Network.SendStream(from, member.Number, act);
 }

@@ -159,7 +159,7 @@ internal sealed record Swarm
     public long MoveEvery { get; init; }
 
     /// <summary>A voter that is unheard for so long gives its vote to a standby (E7); 0: the autopilot is off.</summary>
-    public long Patience { get; init; }
+    public long Timeout { get; init; }
 
     /// <summary>From this round trip on, a member counts commitment itself (E9); long.MaxValue: none does.</summary>
     public long FarRoundTrip { get; init; }
@@ -191,7 +191,7 @@ internal sealed record Swarm
             ChangeEvery = changeEvery,
             FarRoundTrip = HasCounters(seed) ? random.Split("counters").Pick([0, 0, 0, Ns.Millisecond]) : long.MaxValue,
             MoveEvery = moves ? random.Split("moves").Between(3, 15) * election : 0,
-            Patience = movesVotes ? votes.Between(3, 6) * election : 0,
+            Timeout = movesVotes ? votes.Between(3, 6) * election : 0,
             Goal = several && random.Chance(0.25) ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
             ElectionTimeout = election,
             Heartbeat = election / 10,
@@ -202,7 +202,7 @@ internal sealed record Swarm
             SlowFlushBy = random.Between(10, 400) * Ns.Millisecond,
             SegmentBytes = random.Pick([64, 128, 256, 1024]) * 1024,
             // A wide window over a network that reorders is answered by refusals, each of which makes the leader send
-            // the window again. Lanes are TCP: it is no setting to live in.
+            // the window again. Channels are TCP: it is no setting to live in.
             InflightMessages = network.Reorder > 0 ? random.Pick([1, 4]) : random.Pick([1, 4, 256]),
             AppendBytes = random.Pick([200L, 4096L, 256L << 10]),
             // Far beyond real crystals in some seeds: only grants may lean on clock rates (G1), ReadIndex and elections

@@ -6,14 +6,14 @@ using Loom.Simulation.Checkers;
 namespace Loom.Simulation.Cluster;
 
 /// <summary>
-/// The autopilot of one process (E7), asked as Host/MembershipDuties asks it. Each process is started with it or
+/// The autopilot of one process (E7), asked as Host/MembershipTasks asks it. Each process is started with it or
 /// without, so leaders differ.
 /// </summary>
 internal sealed class VoteMoves
 {
     private readonly SimMember member;
     private readonly MemberProcess process;
-    private readonly AutopilotDuty duty;
+    private readonly AutopilotTask task;
     private readonly VoteChecker checker;
 
     public VoteMoves(SimMember member, MemberProcess process, bool isOn)
@@ -22,10 +22,10 @@ internal sealed class VoteMoves
         this.process = process;
         IsOn = isOn;
         Swarm swarm = member.Cluster.Swarm;
-        duty = new AutopilotDuty(
+        task = new AutopilotTask(
             new RaftNodeOptions
             {
-                AutopilotPatience = isOn ? TimeSpan.FromTicks(swarm.Patience / 100) : TimeSpan.Zero,
+                AutopilotFailoverDelay = isOn ? TimeSpan.FromTicks(swarm.Timeout / 100) : TimeSpan.Zero,
                 ElectionTimeout = TimeSpan.FromTicks(swarm.ElectionTimeout / 100),
             }
         );
@@ -39,18 +39,18 @@ internal sealed class VoteMoves
     {
         if (process.Core.Role != RaftRole.Leader)
         {
-            duty.Rest();
+            task.Rest();
             checker.Forget();
         }
     }
 
     /// <summary>What the leader should propose now, or null.</summary>
-    public Configuration? Look(IReadOnlyList<PeerView> peers)
+    public Configuration? Tick(IReadOnlyList<PeerView> peers)
     {
         RaftCore core = process.Core;
         (long last, long now) = (process.Log.LastIndex, process.Clock.Now);
-        Configuration? wanted = duty.Look(core, peers, member.Id, last, now)?.Configuration;
-        checker.Look(core.Configuration, wanted, member, peers, now);
+        Configuration? wanted = task.Tick(core, peers, member.Id, last, now)?.Configuration;
+        checker.Tick(core.Configuration, wanted, member, peers, now);
         if (wanted is not null)
         {
             member.Cluster.Coverage.VotesMoved++;

@@ -66,10 +66,10 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
         return payload;
     }
 
-    /// <summary>Takes the machine's answer to a write into the history.</summary>
-    public void TakeResult(ClientOperation operation, ProposalResult answer)
+    /// <summary>Takes the machine's response to a write into the history.</summary>
+    public void TakeResult(ClientOperation operation, ProposalResult response)
     {
-        switch (answer.Result)
+        switch (response.Result)
         {
             case PutResult put:
                 (operation.Revision, operation.Succeeded, operation.Changed) = (put.Revision.Number, true, true);
@@ -99,18 +99,18 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
                 }
 
                 break;
-            case null when answer.Deduplicated:
+            case null when response.Deduplicated:
                 // The reads of the first application are gone (P2); its revision and branch are in the outcome.
-                operation.Revision = answer.Outcome.Revision;
-                operation.Succeeded = operation.Conditions.Count == 0 || answer.Outcome.Branch != 0;
+                operation.Revision = response.Outcome.Revision;
+                operation.Succeeded = operation.Conditions.Count == 0 || response.Outcome.Branch != 0;
                 operation.Changed = operation.Effects is [{ Value: 0 }]
-                    ? answer.Outcome.Extra > 0
+                    ? response.Outcome.Extra > 0
                     : operation.Succeeded;
                 break;
             default:
                 throw new SimulationFailure(
                     "answer",
-                    $"unexpected answer {answer.Result?.ToString() ?? "null"} to {operation}"
+                    $"unexpected answer {response.Result?.ToString() ?? "null"} to {operation}"
                 );
         }
 
@@ -168,8 +168,8 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
         if (operation.Conditions.Count == 0 && operation.Effects is [Effect only])
         {
             return only.Value == 0
-                ? new DeleteCommand(new DeleteOperation(KeyRange.Single(KeyBytes(only.Key))) { PreviousPairs = true })
-                : new PutCommand(new PutOperation(KeyBytes(only.Key), ValueBytes(only.Value)) { PreviousPair = true });
+                ? new DeleteCommand(new DeleteOperation(KeyRange.Single(KeyBytes(only.Key))) { PreviousValues = true })
+                : new PutCommand(new PutOperation(KeyBytes(only.Key), ValueBytes(only.Value)) { PreviousValue = true });
         }
 
         List<Compare> compares =

@@ -14,7 +14,7 @@ namespace Loom.Simulation.FirstFlags;
 /// </summary>
 internal sealed class FirstFlagsModel
 {
-    private static readonly LaneSettings Lanes = new();
+    private static readonly ChannelSettings Channels = new();
 
     private readonly Scheduler scheduler = new();
     private readonly SimRandom random;
@@ -69,7 +69,7 @@ internal sealed class FirstFlagsModel
                 scheduler.After(random.Between(0, 300 * Ns.Millisecond), () => StartEmpty(machine));
             }
 
-            scheduler.After(random.Between(0, Lanes.ConnectLimit), () => Dial(machine));
+            scheduler.After(random.Between(0, Channels.ConnectLimit), () => Dial(machine));
         }
 
         bool wasCut = isCut = random.Chance(0.4);
@@ -78,7 +78,7 @@ internal sealed class FirstFlagsModel
         {
             scheduler.RunUntil(end);
             isCut = false;
-            end += 3 * Lanes.ConnectLimit;
+            end += 3 * Channels.ConnectLimit;
         }
 
         scheduler.RunUntil(end);
@@ -155,7 +155,7 @@ internal sealed class FirstFlagsModel
         machine.Member.Listens = true;
         machine.Member.Empty(random.Next() | 1);
         machine.IsUp = true;
-        scheduler.After(Lanes.CallLimit, () =>
+        scheduler.After(Channels.CallLimit, () =>
         {
             machine.Member.Formation.EndListening();
             Act(machine);
@@ -167,7 +167,7 @@ internal sealed class FirstFlagsModel
     private void Dial(Machine machine)
     {
         Call(machine);
-        scheduler.After(random.Between(Lanes.BackOffMost / 2, Lanes.ConnectLimit), () => Dial(machine));
+        scheduler.After(random.Between(Channels.BackOffMost / 2, Channels.ConnectLimit), () => Dial(machine));
     }
 
     private void Call(Machine from)
@@ -181,11 +181,11 @@ internal sealed class FirstFlagsModel
 
             from.Member.Formation.Report(LeaderOf(from), 2);
             to.Member.Formation.Report(LeaderOf(to), 2);
-            HelloAnswer answer = to.Member.Formation.Judge(
-                from.Member.Formation.Hello(target.Id, LaneKind.Control),
+            HelloResponse response = to.Member.Formation.Validate(
+                from.Member.Formation.Hello(target.Id, ChannelKind.Control),
                 out _
             );
-            _ = from.Member.Formation.Answered(target.Id, answer with { DialledAt = target.Urls });
+            _ = from.Member.Formation.Answered(target.Id, response with { DialledAt = target.Urls });
             Act(to);
             Act(from);
         }
@@ -223,7 +223,7 @@ internal sealed class FirstFlagsModel
         }
 
         CommitQuorum quorum = new(now);
-        long[] answers = new long[quorum.Count];
+        long[] responses = new long[quorum.Count];
         MemberId leader = MemberId.None;
         foreach (Machine other in machines.Where(m => m.Member.ClusterId == machine.Member.ClusterId))
         {
@@ -233,12 +233,12 @@ internal sealed class FirstFlagsModel
                 && now.Find(other.Member.Id)!.Role == MemberRole.Voter
             )
             {
-                answers[quorum.PositionOf(other.Member.Id)] = 1;
+                responses[quorum.PositionOf(other.Member.Id)] = 1;
                 leader = other.Member.Id;
             }
         }
 
-        return quorum.Reached(answers) >= 1 ? leader : MemberId.None;
+        return quorum.Reached(responses) >= 1 ? leader : MemberId.None;
     }
 
     private static bool IsPinned(Machine machine, Configuration now) =>

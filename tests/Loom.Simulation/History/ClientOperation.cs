@@ -64,7 +64,7 @@ internal sealed class ClientOperation
     /// <summary>All conditions held.</summary>
     public bool Succeeded { get; set; }
 
-    /// <summary>The store's revision in the answer.</summary>
+    /// <summary>The store's revision in the response.</summary>
     public long Revision { get; set; }
 
     /// <summary>The write made its revision. False for a refused condition and for a deletion of nothing.</summary>

@@ -40,10 +40,10 @@ internal sealed record NetworkRates
 }
 
 /// <summary>
-/// Moves messages between members. The datagram lane (consensus) may lose, duplicate and reorder everything: it is
+/// Moves messages between members. The datagram channel (consensus) may lose, duplicate and reorder everything: it is
 /// worse than the TCP it stands for, and the core must bear it.
-/// The stream lane (proposals and receipts) keeps order and never duplicates, and loses whole tails when its connection
-/// breaks: P3's answers stand on that, as on TCP.
+/// The stream channel (proposals and receipts) keeps order and never duplicates, and loses whole tails when its connection
+/// breaks: P3's responses stand on that, as on TCP.
 /// </summary>
 internal sealed class SimNetwork(
     Scheduler scheduler,

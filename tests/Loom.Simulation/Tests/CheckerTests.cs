@@ -116,7 +116,7 @@ internal sealed class CheckerTests
     }
 
     [Test]
-    public void A_compare_that_was_judged_on_an_old_state_is_seen()
+    public void A_compare_that_was_checked_on_an_old_state_is_seen()
     {
         ClientOperation[] history =
         [

@@ -35,12 +35,12 @@ internal sealed class BackupSettingsTests : BackupFolderTest
     [Test]
     public void A_schedule_that_cannot_work_is_refused(
         [Values("0", "5", "10ms", "9000h", "1d", " ", "0 0 30 2 *")] string text
-    ) => Assert.That(BackupSettings.Faults(Options(text)).Single(), Does.Contain($"(--backup-schedule) is '{text}'"));
+    ) => Assert.That(BackupSettings.Errors(Options(text)).Single(), Does.Contain($"(--backup-schedule) is '{text}'"));
 
     [Test]
     public async Task Options_that_would_lose_or_expose_backups_open_nothing()
     {
-        (Action<LoomOptions> Change, string Fault)[] cases =
+        (Action<LoomOptions> Change, string RequestError)[] cases =
         [
             (options => options.BackupSchedule = "", "no backup is scheduled"),
             (options => options.BackupDirectory = "", "have no folder"),
@@ -62,7 +62,7 @@ internal sealed class BackupSettingsTests : BackupFolderTest
         }
 
         Assert.That(Directory.GetDirectories(Root), Is.Empty);
-        Assert.That(BackupSettings.Faults(Options(data: "back")), Is.Empty, "a name that begins alike is not inside");
+        Assert.That(BackupSettings.Errors(Options(data: "back")), Is.Empty, "a name that begins alike is not inside");
     }
 
     private static DateTimeOffset At(string dayAndTime) =>

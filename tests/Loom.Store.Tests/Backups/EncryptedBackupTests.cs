@@ -102,9 +102,9 @@ internal sealed class EncryptedBackupTests : BackupFolderTest
 
     private static string Refusal(Action act)
     {
-        LoomException fault = Assert.Throws<LoomException>(() => act())!;
-        Assert.That(fault.Code, Is.EqualTo(LoomErrorCode.CannotOpen), fault.Message);
-        return fault.Message;
+        LoomException exception = Assert.Throws<LoomException>(() => act())!;
+        Assert.That(exception.Code, Is.EqualTo(LoomErrorCode.CannotOpen), exception.Message);
+        return exception.Message;
     }
 
     private static async Task<byte[]> ArchiveAsync()

@@ -120,7 +120,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
 
     /// <summary>A member that is behind waits in its barrier. It may lack the writes that are acknowledged meanwhile.</summary>
     [Test]
-    public async Task The_time_of_a_backup_is_not_later_than_its_question_to_the_quorum()
+    public async Task The_time_of_a_backup_is_not_later_than_its_request_to_the_quorum()
     {
         FakeTimeProvider time = new();
         DateTimeOffset asked = time.GetUtcNow();

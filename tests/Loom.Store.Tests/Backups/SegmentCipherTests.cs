@@ -123,8 +123,8 @@ internal sealed class SegmentCipherTests
 
     private static string DamageOf(byte[] file)
     {
-        RaftException fault = Assert.Throws<RaftException>(() => Decrypt(file))!;
-        Assert.That(fault.Code, Is.EqualTo(RaftErrorCode.Corruption));
-        return fault.Message;
+        RaftException exception = Assert.Throws<RaftException>(() => Decrypt(file))!;
+        Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.Corruption));
+        return exception.Message;
     }
 }

@@ -21,14 +21,14 @@ internal sealed class CommandCodecTests
             new PutOperation(key, value)
             {
                 Lease = lease,
-                PreviousPair = (flags & 1) != 0,
+                PreviousValue = (flags & 1) != 0,
                 IgnoreValue = (flags & 2) != 0,
                 IgnoreLease = (flags & 4) != 0,
             }
     );
 
     private static readonly Gen<DeleteOperation> Deletes = Gen.Select(Ranges, Gen.Bool, (range, previous) =>
-        new DeleteOperation(range) { PreviousPairs = previous }
+        new DeleteOperation(range) { PreviousValues = previous }
     );
 
     private static readonly Gen<RangeQuery> Queries = Gen.Select(
@@ -167,7 +167,7 @@ internal sealed class CommandCodecTests
             Assert.That(decoded.Value.ToArray(), Is.EqualTo(new byte[] { 2, 3 }));
             Assert.That(decoded.Lease, Is.EqualTo(-7));
             Assert.That(
-                (decoded.PreviousPair, decoded.IgnoreValue, decoded.IgnoreLease),
+                (decoded.PreviousValue, decoded.IgnoreValue, decoded.IgnoreLease),
                 Is.EqualTo((false, false, true))
             );
         }

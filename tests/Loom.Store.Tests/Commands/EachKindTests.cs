@@ -53,13 +53,13 @@ internal sealed partial class EachKindTests
         Assert.That(SpaceCost.Of(command), Is.GreaterThanOrEqualTo(0));
         Assert.That(CommandLabel.NameOf(command), Is.Not.Empty);
         Assert.That(() => CommandLabel.KeyOf(command), Throws.Nothing);
-        if (WriteAnswer.MostOf(command) > 0)
+        if (WriteResponseSize.MostOf(command) > 0)
         {
-            Assert.That(WriteAnswer.Weigh(command, machine.Current.View), Is.GreaterThanOrEqualTo(0));
+            Assert.That(WriteResponseSize.Weigh(command, machine.Current.View), Is.GreaterThanOrEqualTo(0));
         }
 
         Caller caller = new("ann", Ann.Revision);
-        Assert.That(() => Authorisation.Check(command with { Caller = caller }, Ann, new Leases()), Throws.Nothing);
+        Assert.That(() => Authorization.Check(command with { Caller = caller }, Ann, new Leases()), Throws.Nothing);
 
         byte[] payload = CommandWriter.Encode(command);
         Assert.That(CommandReader.Decode(payload), Is.TypeOf(command.GetType()));

@@ -138,7 +138,7 @@ internal sealed class AddLoomTests
     [Test]
     public void A_store_that_is_not_open_is_alive_but_not_ready() =>
         Assert.That(
-            Enum.GetValues<LoomHealthQuestion>().Select(question => LoomHealthCheck.Check(null, question).Status),
+            Enum.GetValues<LoomHealthProbe>().Select(request => LoomHealthCheck.Check(null, request).Status),
             Is.EqualTo(new[] { HealthStatus.Healthy, HealthStatus.Unhealthy, HealthStatus.Unhealthy })
         );
 

@@ -147,7 +147,7 @@ internal sealed class LoomConfigurationTests
         );
         Assert.That(faults, Is.Empty);
         Assert.That(
-            string.Join(' ', options.Faults()),
+            string.Join(' ', options.Errors()),
             starts ? Is.Empty : Does.Contain("name the CA of the members' certificates in TrustedCaFile")
         );
     }

@@ -90,7 +90,7 @@ internal sealed class StoreConfigurationTests
             .AddLoom(later, "config/", options =>
             {
                 options.Optional = true;
-                options.OnFault = fault => faults.Add(fault.Code);
+                options.OnError = fault => faults.Add(fault.Code);
             })
             .Build();
         Assert.That(configuration.AsEnumerable(), Is.Empty);
@@ -122,7 +122,7 @@ internal sealed class StoreConfigurationTests
         await PutAsync(store, "config/a", "1");
         List<string> faults = [];
         IConfigurationRoot configuration = new ConfigurationBuilder()
-            .AddLoom(store, "config/", options => options.OnFault = fault =>
+            .AddLoom(store, "config/", options => options.OnError = fault =>
                 {
                     faults.Add(fault.Message);
                     throw new InvalidOperationException("nobody's");
@@ -146,7 +146,7 @@ internal sealed class StoreConfigurationTests
         await PutAsync(store, "config/a", "1");
         List<string> faults = [];
         IConfigurationRoot configuration = new ConfigurationBuilder()
-            .AddLoom(store, "config/", options => options.OnFault = fault => faults.Add(fault.Message))
+            .AddLoom(store, "config/", options => options.OnError = fault => faults.Add(fault.Message))
             .Build();
         using IDisposable watching = Microsoft.Extensions.Primitives.ChangeToken.OnChange(
             configuration.GetReloadToken,
@@ -199,7 +199,7 @@ internal sealed class StoreConfigurationTests
             builder
                 .Services.AddLoom(options => options.DataDirectory = directory)
                 .AddConfiguration(builder.Configuration, "config/", options =>
-                    options.OnFault = fault => faults.Add(fault.Message)
+                    options.OnError = fault => faults.Add(fault.Message)
                 );
             builder
                 .Services.AddHostedService<Starting>()

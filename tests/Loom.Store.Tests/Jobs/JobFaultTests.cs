@@ -89,7 +89,7 @@ internal sealed class JobFaultTests
             {
                 await ActAsync(name, worker);
             }
-            catch (LoomException fault) when (fault.IsTransient)
+            catch (LoomException exception) when (exception.IsTransient)
             {
                 // The datacenter is cut off.
             }
@@ -156,7 +156,8 @@ internal sealed class JobFaultTests
             {
                 await worker.Running;
             }
-            catch (Exception fault) when (worker.IsKilled && fault is LoomException or ObjectDisposedException) { }
+            catch (Exception exception) when (worker.IsKilled && exception is LoomException or ObjectDisposedException)
+            { }
         }
 
         private static Task<EnqueueResult> EnqueueAsync(ILoomReplica store, string id) =>

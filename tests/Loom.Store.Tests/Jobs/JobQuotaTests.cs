@@ -54,7 +54,7 @@ internal sealed class JobQuotaTests
         await (wasRefused ? FillAsync(SetAsync) : Task.WhenAll(Enumerable.Range(0, 26).Select(SetAsync)));
         await test.AdvanceAsync(TimeSpan.FromSeconds(10));
 
-        // The duties look by the real clock, and take the alarm back.
+        // The tasks look by the real clock, and take the alarm back.
         await UntilAsync(() => Task.FromResult(test.Store.Status.Alarms.Count == 0), "the alarm has ended");
         await test.Store.PutAsync("data", new byte[100_000]);
     }

@@ -13,7 +13,7 @@ internal sealed class JobRunnerTests
     [Test]
     public async Task A_waiter_gets_a_task_while_changes_are_told()
     {
-        Change change = new();
+        AsyncSignal change = new();
         using CancellationTokenSource stop = new();
         Task telling = Task.Factory.StartNew(
             () =>

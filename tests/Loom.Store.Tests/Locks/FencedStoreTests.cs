@@ -30,7 +30,7 @@ internal sealed class FencedStoreTests
 
     /// <summary>
     /// Goal: the fence is invisible while it stands. Method: random transactions on two stores, under a fence on one of
-    /// them, every answer compared; then the same ones with the fence down.
+    /// them, every response compared; then the same ones with the fence down.
     /// </summary>
     [Test]
     public async Task A_transaction_under_a_fence_that_stands_answers_as_without_and_one_whose_fence_fell_changes_nothing(
@@ -45,9 +45,9 @@ internal sealed class FencedStoreTests
         for (int i = 0; i < 150; i++)
         {
             Transaction transaction = Random(random, depth: 0);
-            string expected = Text(await AnswerAsync(() => plain.TransactAsync(transaction)));
+            string expected = Text(await RespondAsync(() => plain.TransactAsync(transaction)));
             Assert.That(
-                Text(await AnswerAsync(() => fenced.TransactAsync(transaction))),
+                Text(await RespondAsync(() => fenced.TransactAsync(transaction))),
                 Is.EqualTo(expected),
                 $"seed {seed}, {i}"
             );
@@ -60,7 +60,7 @@ internal sealed class FencedStoreTests
         for (int i = 0; i < 150; i++)
         {
             Transaction transaction = Random(random, depth: 0);
-            if (await AnswerAsync(() => plain.TransactAsync(transaction)) is not LoomErrorCode.DuplicateKey)
+            if (await RespondAsync(() => plain.TransactAsync(transaction)) is not LoomErrorCode.DuplicateKey)
             {
                 Assert.That(
                     async () => await fenced.TransactAsync(transaction),
@@ -79,10 +79,10 @@ internal sealed class FencedStoreTests
         await using LoomStore store = ImmediateNode.OpenStore();
         FencedStore fenced = new(store, new FencingToken(0, await store.PutAsync(LockEntry, default), LockEntry));
         Assert.That(await fenced.PutAsync(A, A), Is.EqualTo(new Revision(3)));
-        PutResult put = await fenced.PutAsync(new PutOperation(A, B) { PreviousPair = true });
+        PutResult put = await fenced.PutAsync(new PutOperation(A, B) { PreviousValue = true });
         Assert.That((put.Revision.Number, put.Previous!.Value.ToArray(), put.Deduplicated), Is.EqualTo((4L, A, false)));
         DeleteResult delete = await fenced.DeleteAsync(
-            new DeleteOperation(KeyRange.Single(A)) { PreviousPairs = true }
+            new DeleteOperation(KeyRange.Single(A)) { PreviousValues = true }
         );
         Assert.That(
             (delete.Revision.Number, delete.Deleted, delete.Previous.Single().Value.ToArray()),
@@ -200,9 +200,9 @@ internal sealed class FencedStoreTests
         {
             0 => new PutOperation(new byte[] { (byte)'k', (byte)random.Next(3), (byte)i }, Pick(random))
             {
-                PreviousPair = random.Next(2) == 0,
+                PreviousValue = random.Next(2) == 0,
             },
-            1 => new DeleteOperation(KeyRange.Single(Pick(random))) { PreviousPairs = true },
+            1 => new DeleteOperation(KeyRange.Single(Pick(random))) { PreviousValues = true },
             2 => new RangeOperation(new RangeQuery(KeyRange.All)),
             _ => new NestedOperation(Random(random, depth + 1)),
         };
@@ -215,7 +215,7 @@ internal sealed class FencedStoreTests
             _ => [(byte)'k', (byte)random.Next(3), (byte)random.Next(3)],
         };
 
-    private static async Task<object> AnswerAsync(Func<ValueTask<TransactionResult>> call)
+    private static async Task<object> RespondAsync(Func<ValueTask<TransactionResult>> call)
     {
         try
         {
@@ -228,8 +228,8 @@ internal sealed class FencedStoreTests
         }
     }
 
-    private static string Text(object? answer) =>
-        answer switch
+    private static string Text(object? response) =>
+        response switch
         {
             TransactionResult result =>
                 $"[{result.Revision} {result.Succeeded} {result.Deduplicated}: {string.Join(", ", result.Results.Select(Text))}]",
@@ -240,7 +240,7 @@ internal sealed class FencedStoreTests
             KeyValue pair =>
                 $"{Convert.ToHexString(pair.Key.Span)}={Convert.ToHexString(pair.Value.Span)}@{pair.CreateRevision}.{pair.ModRevision}.{pair.Version}",
             null => "-",
-            _ => answer.ToString()!,
+            _ => response.ToString()!,
         };
 
     private static NUnit.Framework.Constraints.EqualConstraint<LoomErrorCode> TooMany() =>

@@ -28,11 +28,11 @@ internal sealed class LoomLockTests
         );
         long granted = lease.TrustedFrom;
         TaskCompletionSource proposed = new(),
-            answer = new();
+            response = new();
         node.Delay = () =>
         {
             proposed.TrySetResult();
-            return answer.Task;
+            return response.Task;
         };
         time.Advance(TimeSpan.FromSeconds(10));
         await proposed.Task.WaitAsync(TimeSpan.FromSeconds(60));
@@ -41,7 +41,7 @@ internal sealed class LoomLockTests
         await Task.Delay(100);
         time.Advance(TimeSpan.FromSeconds(11));
         await Task.Delay(100);
-        answer.SetResult();
+        response.SetResult();
         await UntilAsync(() => lease.TrustedFrom > granted);
         time.Advance(TimeSpan.FromSeconds(7));
         Assert.That(lease.Lives);
@@ -124,7 +124,7 @@ internal sealed class LoomLockTests
     }
 
     [Test]
-    public async Task Without_patience_a_lock_that_is_held_is_not_waited_for()
+    public async Task Without_timeout_a_lock_that_is_held_is_not_waited_for()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         LoomLock jobs = new(store, "jobs");
@@ -384,7 +384,7 @@ internal sealed class LoomLockTests
     /// <summary>
     /// Goal: once a later holder has written, no earlier one does, and nothing stays behind, whatever happens. Method:
     /// contenders that give up at random and write whether or not they believe to hold it, while leases end, claims are
-    /// deleted, history goes, proposals are refused or their answers are lost; the guarded key's whole history is read.
+    /// deleted, history goes, proposals are refused or their responses are lost; the guarded key's whole history is read.
     /// </summary>
     [Test]
     public async Task Writes_under_a_lock_are_in_the_order_of_its_holders([Values(1, 2, 3)] int seed)
@@ -409,7 +409,7 @@ internal sealed class LoomLockTests
         await ChaosAsync(new Random(seed));
         await Task.WhenAll(contenders);
         node.Fault = null;
-        node.LostAnswer = null;
+        node.LostResponse = null;
         TestContext.Out.WriteLine($"{held} holds, {written.Count} writes, {refused} refused");
         Assert.That(HaveAllHappened(), Is.True, "nothing happened");
 
@@ -433,10 +433,10 @@ internal sealed class LoomLockTests
         {
             while (!IsOver())
             {
-                using CancellationTokenSource patience = new(random.Next(5, 400));
+                using CancellationTokenSource timeout = new(random.Next(5, 400));
                 try
                 {
-                    await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync(patience.Token);
+                    await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync(timeout.Token);
                     Interlocked.Increment(ref held);
                     for (int i = random.Next(12); i >= 0; i--)
                     {
@@ -477,7 +477,7 @@ internal sealed class LoomLockTests
                     write && luck == 1 && Random.Shared.Next(3) == 0
                         ? new RaftException(RaftErrorCode.LeaderChanged, "moved")
                         : null;
-                node.LostAnswer = () =>
+                node.LostResponse = () =>
                     luck == 2 && Random.Shared.Next(3) == 0
                         ? new RaftException(RaftErrorCode.DeadlineExceeded, "lost", WriteOutcome.Unknown)
                         : null;

@@ -24,7 +24,7 @@ internal sealed class AutoCompactionTests
             Is.EqualTo(TimeSpan.Zero)
         );
         LoomOptions byCount = new() { AutoCompactionRevisions = 1000 };
-        Assert.That((byCount.AutoCompactionPeriod, byCount.Faults().Count), Is.EqualTo((TimeSpan.Zero, 0)));
+        Assert.That((byCount.AutoCompactionPeriod, byCount.Errors().Count), Is.EqualTo((TimeSpan.Zero, 0)));
     }
 
     [Test]
@@ -75,7 +75,7 @@ internal sealed class AutoCompactionTests
         long compacted = -1;
         for (long at = 0; at < 10 * Minute; at += Second)
         {
-            if (compaction.Look(at, leads: true, revision: at / Second * 2_500, compacted) is > 0 and long target)
+            if (compaction.Tick(at, leads: true, revision: at / Second * 2_500, compacted) is > 0 and long target)
             {
                 compacted = target;
                 compaction.Done(at);
@@ -94,7 +94,7 @@ internal sealed class AutoCompactionTests
         Assert.That(Run(new AutoCompaction(TimeSpan.Zero, 100_000), Hour), Is.Empty);
         AutoCompaction idle = new(TimeSpan.FromMinutes(10), 0);
         Assert.That(
-            Enumerable.Range(0, 10_000).Select(i => idle.Look(i * Second, leads: true, revision: 7, compacted: 7)),
+            Enumerable.Range(0, 10_000).Select(i => idle.Tick(i * Second, leads: true, revision: 7, compacted: 7)),
             Is.All.Zero
         );
     }
@@ -110,7 +110,7 @@ internal sealed class AutoCompactionTests
         List<long> asked = [];
         for (long at = 0; at <= 20 * Minute; at += Second)
         {
-            if (compaction.Look(at, leads: at > 15 * Minute, revision: at / Second, compacted: -1) > 0)
+            if (compaction.Tick(at, leads: at > 15 * Minute, revision: at / Second, compacted: -1) > 0)
             {
                 asked.Add(at / Second);
             }
@@ -128,7 +128,7 @@ internal sealed class AutoCompactionTests
         long compacted = -1;
         for (long at = 0; at <= until + Second; at += 250)
         {
-            if (compaction.Look(at, leads: true, 1 + (at / Second), compacted) is > 0 and long revision)
+            if (compaction.Tick(at, leads: true, 1 + (at / Second), compacted) is > 0 and long revision)
             {
                 Assert.That(revision, Is.GreaterThan(compacted));
                 done.Add((at, compacted = revision));

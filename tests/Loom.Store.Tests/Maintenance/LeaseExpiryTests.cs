@@ -10,7 +10,7 @@ namespace Loom.Store.Tests.Maintenance;
 
 internal sealed class LeaseExpiryTests
 {
-    /// <summary>The clock of the duties stands still once the first leases have ended, so no later look helps. The limit of requests is below the size of an entry.</summary>
+    /// <summary>The clock of the tasks stands still once the first leases have ended, so no later look helps. The limit of requests is below the size of an entry.</summary>
     [Test]
     public async Task Leases_that_are_due_together_end_in_one_look()
     {

@@ -122,14 +122,14 @@ internal sealed class ListedMembersTests
     {
         LoomOptions options = Options("n3", "", null);
         options.PreferredDatacenters = ["east"];
-        Assert.That(PreferredPlaces.Unknown(options, ClusterOf("n1", "n3")), Is.Null);
+        Assert.That(PreferredDatacenterCheck.Unknown(options, ClusterOf("n1", "n3")), Is.Null);
 
         options.PreferredDatacenters = ["east", "wset"];
         Assert.That(
-            PreferredPlaces.Unknown(options, ClusterOf("n1", "n3")),
+            PreferredDatacenterCheck.Unknown(options, ClusterOf("n1", "n3")),
             Does.Contain("stand in wset ").And.Contain("The members are in east.")
         );
-        Assert.That(PreferredPlaces.Unknown(options, ClusterOf("n1")), Is.Null, "it joins");
+        Assert.That(PreferredDatacenterCheck.Unknown(options, ClusterOf("n1")), Is.Null, "it joins");
     }
 
     private Configuration ClusterOf(params string[] names) =>

@@ -124,7 +124,7 @@ internal sealed class QuotaHistoryTests
         }
     }
 
-    /// <summary>The duties look at it whenever they are woken.</summary>
+    /// <summary>The tasks look at it whenever they are woken.</summary>
     private sealed class LookedAtTime : FakeTimeProvider
     {
         private long looks;

@@ -22,7 +22,7 @@ internal sealed class LoomOptionsTests
     [Test]
     public void Properties_their_comments_and_their_checks_say_what_the_tables_say()
     {
-        List<string> differences = OptionProperties.Differences<LoomOptions>(Options, options => options.Faults());
+        List<string> differences = OptionProperties.Differences<LoomOptions>(Options, options => options.Errors());
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
     }
 

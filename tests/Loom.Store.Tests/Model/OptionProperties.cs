@@ -91,9 +91,9 @@ internal static class OptionProperties
     private static bool IsBeyond(OptionEntry entry, object value) =>
         (entry, value) switch
         {
-            (RangeOption<TimeSpan> option, TimeSpan duration) => option.Faults(duration).Any(),
-            (RangeOption<long> option, long number) => option.Faults(number).Any(),
-            (RangeOption<int> option, int number) => option.Faults(number).Any(),
+            (RangeOption<TimeSpan> option, TimeSpan duration) => option.Errors(duration).Any(),
+            (RangeOption<long> option, long number) => option.Errors(number).Any(),
+            (RangeOption<int> option, int number) => option.Errors(number).Any(),
             _ => false,
         };
 }

@@ -15,7 +15,7 @@ namespace Loom.Store.Tests.Reads;
 /// </summary>
 internal sealed class HashQueueTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Test]
     public async Task One_hash_runs_at_a_time_and_each_ends_with_its_token()
@@ -25,13 +25,13 @@ internal sealed class HashQueueTests
         using CancellationTokenSource cancelFirst = new();
         using CancellationTokenSource cancelSecond = new();
         Task<HashResult> first = store.Maintenance.HashAsync(cancellationToken: cancelFirst.Token).AsTask();
-        await records.Entered.WaitAsync(Patience);
+        await records.Entered.WaitAsync(Timeout);
         Task<HashResult> second = store.Maintenance.HashAsync(cancellationToken: cancelSecond.Token).AsTask();
         Task<HashResult> third = store.Maintenance.HashAsync().AsTask();
 
         await cancelSecond.CancelAsync();
         Assert.That(
-            async () => await second.WaitAsync(Patience),
+            async () => await second.WaitAsync(Timeout),
             Throws.InstanceOf<OperationCanceledException>(),
             "a caller that waits for its turn"
         );
@@ -40,11 +40,11 @@ internal sealed class HashQueueTests
         await cancelFirst.CancelAsync();
         records.LetGo();
         Assert.That(
-            async () => await first.WaitAsync(Patience),
+            async () => await first.WaitAsync(Timeout),
             Throws.InstanceOf<OperationCanceledException>(),
             "in the middle of the records"
         );
-        Assert.That((await third.WaitAsync(Patience)).Hash, Is.EqualTo((await store.Maintenance.HashAsync()).Hash));
+        Assert.That((await third.WaitAsync(Timeout)).Hash, Is.EqualTo((await store.Maintenance.HashAsync()).Hash));
     }
 
     [Test]
@@ -53,7 +53,7 @@ internal sealed class HashQueueTests
         using StoppingRecords records = new();
         LoomStore store = await OpenAsync(records);
         Task<HashResult> hash = store.Maintenance.HashAsync().AsTask();
-        await records.Entered.WaitAsync(Patience);
+        await records.Entered.WaitAsync(Timeout);
         long began = Stopwatch.GetTimestamp();
         Task closing = store.DisposeAsync().AsTask();
         await Task.Delay(50);
@@ -63,9 +63,9 @@ internal sealed class HashQueueTests
         // rightly.
         Assert.That(disposed && Stopwatch.GetElapsedTime(began) < HashQueue.CloseLimit, Is.False);
         records.LetGo();
-        await closing.WaitAsync(Patience);
+        await closing.WaitAsync(Timeout);
         Assert.That(
-            async () => await hash.WaitAsync(Patience),
+            async () => await hash.WaitAsync(Timeout),
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Stopped)
         );
         Assert.That(records.Disposed, Is.True);
@@ -85,7 +85,7 @@ internal sealed class HashQueueTests
             Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(LoomErrorCode.Overloaded)
         );
         records.LetGo();
-        HashResult[] results = await Task.WhenAll(all).WaitAsync(Patience);
+        HashResult[] results = await Task.WhenAll(all).WaitAsync(Timeout);
         Assert.That(results.Select(r => r.Hash).Distinct().Count(), Is.EqualTo(1));
         Assert.That((await store.Maintenance.HashAsync()).Hash, Is.EqualTo(results[0].Hash));
     }

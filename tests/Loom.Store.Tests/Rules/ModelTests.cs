@@ -71,7 +71,7 @@ internal sealed class ModelTests
                         new PutOperation(key, keep ? default : value)
                         {
                             IgnoreValue = keep,
-                            PreviousPair = true,
+                            PreviousValue = true,
                             Lease = lease,
                         }
                     ))),

@@ -171,7 +171,7 @@ internal sealed class RangeRuleTests
         using LoomStateMachine machine = Open(out MemoryRecordStore records);
         LocalReads reads = new(machine);
         RangeQuery query = new(Big) { MaxBytes = 100_000 };
-        AnswerTooLargeException refusal = Assert.Throws<AnswerTooLargeException>(() => reads.Range(query, out _))!;
+        ResponseTooLargeException refusal = Assert.Throws<ResponseTooLargeException>(() => reads.Range(query, out _))!;
         Assert.That(refusal.Bytes, Is.InRange(Keys * ValueBytes, Keys * (ValueBytes + 1000)));
         Assert.That(records.Reads, Is.Zero);
         Assert.That(
@@ -186,13 +186,13 @@ internal sealed class RangeRuleTests
         );
 
         // Of one value the size is looked at, too.
-        Assert.Throws<AnswerTooLargeException>(() =>
+        Assert.Throws<ResponseTooLargeException>(() =>
             reads.Range(new RangeQuery(KeyRange.Single(Key(7))) { MaxBytes = ValueBytes }, out _)
         );
 
         // Ranges of one transaction count together.
         Operation[] ranges = [.. Enumerable.Range(0, 4).Select(_ => new RangeOperation(new RangeQuery(Big)))];
-        refusal = Assert.Throws<AnswerTooLargeException>(() =>
+        refusal = Assert.Throws<ResponseTooLargeException>(() =>
             reads.Transact(new Transaction([], ranges, []) { MaxBytes = 2 * refusal.Bytes }, out _)
         )!;
         Assert.That(refusal.Bytes, Is.InRange(4 * Keys * ValueBytes, 4 * Keys * (ValueBytes + 1000)));
@@ -222,15 +222,15 @@ internal sealed class RangeRuleTests
             SortTarget = target,
             MaxBytes = 64 << 10,
         };
-        AnswerTooLargeException refusal = null!;
+        ResponseTooLargeException refusal = null!;
         long allocated = Allocation.Of(() =>
-            refusal = Assert.Throws<AnswerTooLargeException>(() => reads.Range(query, out _))!
+            refusal = Assert.Throws<ResponseTooLargeException>(() => reads.Range(query, out _))!
         );
         Assert.That(allocated, Is.LessThan(Many * 8));
         Assert.That(reads.Range(query with { MaxBytes = refusal.Bytes }, out _), Is.EqualTo((LoomErrorCode)0));
     }
 
-    // Long keys: those of a page are gathered before the answer is weighed.
+    // Long keys: those of a page are gathered before the response is weighed.
     [Test]
     public void A_page_of_keys_without_values_is_bounded_too()
     {
@@ -253,9 +253,9 @@ internal sealed class RangeRuleTests
         );
         LocalReads reads = new(machine);
         RangeQuery query = new(Big) { KeysOnly = true };
-        AnswerTooLargeException refusal = null!;
+        ResponseTooLargeException refusal = null!;
         long allocated = Allocation.Of(() =>
-            refusal = Assert.Throws<AnswerTooLargeException>(() =>
+            refusal = Assert.Throws<ResponseTooLargeException>(() =>
                 reads.Range(query with { MaxBytes = 500_000 }, out _)
             )!
         );

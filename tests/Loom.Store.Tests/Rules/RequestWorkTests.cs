@@ -31,9 +31,9 @@ internal sealed class RequestWorkTests
         await RefusedAsync(new([values], [put], []));
         await RefusedAsync(new([], [put], [new RangeOperation(new RangeQuery(Big))]));
         await RefusedAsync(
-            new([], [new NestedOperation(new([], [new DeleteOperation(Big) { PreviousPairs = true }], []))], [])
+            new([], [new NestedOperation(new([], [new DeleteOperation(Big) { PreviousValues = true }], []))], [])
         );
-        await RefuseAsync(async () => await store.DeleteAsync(new DeleteOperation(Big) { PreviousPairs = true }));
+        await RefuseAsync(async () => await store.DeleteAsync(new DeleteOperation(Big) { PreviousValues = true }));
         Assert.That(node.Proposals, Is.EqualTo(proposals));
 
         await RefusedAsync(
@@ -128,7 +128,7 @@ internal sealed class RequestWorkTests
             Has.Count.EqualTo(2)
         );
         Assert.That(
-            (await store.DeleteAsync(new DeleteOperation(Big) { PreviousPairs = true })).Previous,
+            (await store.DeleteAsync(new DeleteOperation(Big) { PreviousValues = true })).Previous,
             Has.Count.EqualTo(70)
         );
 
@@ -145,9 +145,9 @@ internal sealed class RequestWorkTests
         }
 
         long proposals = node.Proposals;
-        DeleteOperation delete = new(Big) { PreviousPairs = true, MaxBytes = 10_000 };
-        AnswerTooLargeException refusal = (
-            await Assert.ThrowsAsync<AnswerTooLargeException>(async () => await store.DeleteAsync(delete))
+        DeleteOperation delete = new(Big) { PreviousValues = true, MaxBytes = 10_000 };
+        ResponseTooLargeException refusal = (
+            await Assert.ThrowsAsync<ResponseTooLargeException>(async () => await store.DeleteAsync(delete))
         )!;
         Assert.That((refusal.Outcome, node.Proposals), Is.EqualTo((WriteOutcome.NotApplied, proposals)));
         Assert.That(

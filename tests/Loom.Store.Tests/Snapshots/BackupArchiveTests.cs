@@ -43,11 +43,15 @@ internal sealed class BackupArchiveTests
         for (int bit = 0; bit < 8 * archive.Length; bit++)
         {
             archive[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.That(Fault(archive)?.Code, Is.EqualTo(RaftErrorCode.Corruption), $"bit {bit % 8} at {bit / 8}");
+            Assert.That(
+                RequestError(archive)?.Code,
+                Is.EqualTo(RaftErrorCode.Corruption),
+                $"bit {bit % 8} at {bit / 8}"
+            );
             archive[bit / 8] ^= (byte)(1 << (bit % 8));
         }
 
-        Assert.That(Fault(archive), Is.Null);
+        Assert.That(RequestError(archive), Is.Null);
     }
 
     [Test]
@@ -56,10 +60,14 @@ internal sealed class BackupArchiveTests
         byte[] archive = await SmallAsync();
         for (int length = 0; length < archive.Length; length++)
         {
-            Assert.That(Fault(archive[..length])?.Code, Is.EqualTo(RaftErrorCode.Corruption), $"cut at {length}");
+            Assert.That(
+                RequestError(archive[..length])?.Code,
+                Is.EqualTo(RaftErrorCode.Corruption),
+                $"cut at {length}"
+            );
         }
 
-        Assert.That(Fault([.. archive, 0])?.Message, Does.Contain("something follows its end"));
+        Assert.That(RequestError([.. archive, 0])?.Message, Does.Contain("something follows its end"));
     }
 
     /// <summary>
@@ -71,17 +79,17 @@ internal sealed class BackupArchiveTests
         byte[] archive = await LargeAsync();
         List<byte[]> frames = Split(archive, out byte[] preamble);
         Assert.That(frames, Has.Count.GreaterThan(5));
-        Assert.That(Fault(Join(preamble, frames)), Is.Null, "taken apart and put together");
+        Assert.That(RequestError(Join(preamble, frames)), Is.Null, "taken apart and put together");
         Assert.That(
-            Fault(Join(preamble, [frames[0], frames[2], frames[1], .. frames[3..]]))?.Message,
+            RequestError(Join(preamble, [frames[0], frames[2], frames[1], .. frames[3..]]))?.Message,
             Does.Contain("a frame is missing or was moved")
         );
         Assert.That(
-            Fault(Join(preamble, [frames[0], .. frames[2..]]))?.Message,
+            RequestError(Join(preamble, [frames[0], .. frames[2..]]))?.Message,
             Does.Contain("a frame is missing or was moved")
         );
         Assert.That(
-            Fault(Join(preamble, [.. frames[..2], .. frames[1..]]))?.Message,
+            RequestError(Join(preamble, [.. frames[..2], .. frames[1..]]))?.Message,
             Does.Contain("a frame is missing or was moved")
         );
     }
@@ -92,7 +100,7 @@ internal sealed class BackupArchiveTests
         List<byte[]> one = Split(await LargeAsync(), out byte[] preamble),
             other = Split(await LargeAsync(changed: true), out _);
         Assert.That(
-            Fault(Join(preamble, [one[0], .. other[1..]]))?.Message,
+            RequestError(Join(preamble, [one[0], .. other[1..]]))?.Message,
             Does.Contain("is not the one that its header names")
         );
     }
@@ -103,9 +111,9 @@ internal sealed class BackupArchiveTests
         byte[] archive = await SmallAsync();
         BinaryPrimitives.WriteUInt16LittleEndian(archive.AsSpan(4), 2);
         BinaryPrimitives.WriteUInt32LittleEndian(archive.AsSpan(12), Crc32C.Continue(0, archive.AsSpan(0, 12)));
-        RaftException fault = Fault(Sealed(archive))!;
-        Assert.That(fault.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
-        Assert.That(fault.Message, Does.Contain("has format 2").And.Contain("knows 1"));
+        RaftException exception = RequestError(Sealed(archive))!;
+        Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
+        Assert.That(exception.Message, Does.Contain("has format 2").And.Contain("knows 1"));
     }
 
     [Test]
@@ -167,16 +175,16 @@ internal sealed class BackupArchiveTests
     private static LoomBackupReport Inspect(byte[] archive) =>
         BackupInspection.Run("test", new MemoryStream(archive), CancellationToken.None).Report;
 
-    private static RaftException? Fault(byte[] archive)
+    private static RaftException? RequestError(byte[] archive)
     {
         try
         {
             Inspect(archive);
             return null;
         }
-        catch (RaftException fault)
+        catch (RaftException exception)
         {
-            return fault;
+            return exception;
         }
     }
 

@@ -22,7 +22,7 @@ internal sealed class AuthTokensTests
         Assert.That(tokens.Count, Is.Zero);
     }
 
-    // An answer that no entry supports would be another one after a restart.
+    // A response that no entry supports would be another one after a restart.
     [Test]
     public void A_token_ends_when_an_entry_says_so_and_such_an_entry_is_asked_for()
     {

@@ -89,7 +89,7 @@ internal sealed class PermissionRangesTests
     /// of keys are counted; one look at each would be thousands.
     /// </summary>
     [Test]
-    public void A_set_of_keys_is_judged_from_span_to_span()
+    public void A_set_of_keys_is_checked_from_span_to_span()
     {
         CountedOrder order = new();
         ImmutableSortedSet<ReadOnlyMemory<byte>> keys = Enumerable

@@ -55,12 +55,12 @@ internal sealed class CheckpointDamageTests
         );
     }
 
-    // Goal: no flipped bit of a record file ends the process or changes an answer. Method: the scan judges each; what
+    // Goal: no flipped bit of a record file ends the process or changes a response. Method: the scan checks each; what
     // it lets pass is opened with FASTER and must answer as before.
     [Test]
     public void Every_flipped_bit_of_a_record_file_is_found_or_changes_nothing()
     {
-        (CheckpointFiles files, long index, List<string> answers) = Specimen(6);
+        (CheckpointFiles files, long index, List<string> responses) = Specimen(6);
         CheckpointFile checkpoint = files.Read(new(index));
         string path = Directory.GetFiles(Live, "hlog.log.0", SearchOption.AllDirectories).Single();
         byte[] whole = File.ReadAllBytes(path);
@@ -87,7 +87,7 @@ internal sealed class CheckpointDamageTests
             {
                 harmless += inRecords ? 1 : 0;
                 using CheckpointDirectory opened = new(Live);
-                Assert.That((opened.Index, opened.Answers()), Is.EqualTo((index, answers)), $"bit {bit}");
+                Assert.That((opened.Index, opened.Answers()), Is.EqualTo((index, responses)), $"bit {bit}");
             }
         }
 
@@ -104,7 +104,7 @@ internal sealed class CheckpointDamageTests
     [Test]
     public void Zeroed_sectors_missing_ends_and_swapped_files_are_found()
     {
-        (CheckpointFiles files, long index, List<string> answers) = Specimen(60_000);
+        (CheckpointFiles files, long index, List<string> responses) = Specimen(60_000);
         CheckpointFile checkpoint = files.Read(new(index));
         string[] segments =
         [
@@ -140,7 +140,7 @@ internal sealed class CheckpointDamageTests
         {
             // Records are told by their revisions, not by their place.
             using CheckpointDirectory opened = new(Live);
-            Assert.That(opened.Answers(), Is.EqualTo(answers));
+            Assert.That(opened.Answers(), Is.EqualTo(responses));
         }
     }
 
@@ -156,7 +156,7 @@ internal sealed class CheckpointDamageTests
             PageBytes = 4 << 20,
             SegmentBytes = 16 << 20,
         };
-        (CheckpointFiles files, long index, List<string> answers) = Specimen(9_000, tiny);
+        (CheckpointFiles files, long index, List<string> responses) = Specimen(9_000, tiny);
         CheckpointFile checkpoint = files.Read(new(index));
         string path = Directory.GetFiles(Live, "hlog.log.0", SearchOption.AllDirectories).Single();
         byte[] whole = File.ReadAllBytes(path);
@@ -187,7 +187,7 @@ internal sealed class CheckpointDamageTests
 
         File.WriteAllBytes(path, whole);
         using CheckpointDirectory opened = new(Live, options: tiny);
-        Assert.That(opened.Answers(), Is.EqualTo(answers));
+        Assert.That(opened.Answers(), Is.EqualTo(responses));
     }
 
     private static bool Accepts(CheckpointFile checkpoint, string segment)

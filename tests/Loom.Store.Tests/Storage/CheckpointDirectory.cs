@@ -192,7 +192,7 @@ internal sealed class CheckpointDirectory : IDisposable
         LoomStateMachine machine = Machine;
         long revision = machine.Revision,
             compacted = machine.Current.CompactRevision;
-        List<string> answers = [$"revision {revision} compacted {compacted} live {machine.Index.LiveKeys}"];
+        List<string> responses = [$"revision {revision} compacted {compacted} live {machine.Index.LiveKeys}"];
         long first = Math.Max(compacted, 1);
         for (long at = first; at <= revision; at += Math.Max(1, (revision - first) / 12))
         {
@@ -203,12 +203,12 @@ internal sealed class CheckpointDirectory : IDisposable
                 machine.Current.View,
                 pairs
             );
-            answers.Add(
+            responses.Add(
                 $"{at}: hash {hash:x8}, {string.Join(' ', pairs.Select(p => $"{System.Text.Encoding.ASCII.GetString(p.Key.Span)}@{p.ModRevision}/{p.CreateRevision}v{p.Version}"))}"
             );
         }
 
-        return answers;
+        return responses;
     }
 
     public void Dispose() => Machine.Dispose();

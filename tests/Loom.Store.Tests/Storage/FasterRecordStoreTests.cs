@@ -385,9 +385,9 @@ public sealed class FasterRecordStoreTests
         }
     }
 
-    private FasterRecordStore OpenWithColdRecords(Action<Exception>? onFault)
+    private FasterRecordStore OpenWithColdRecords(Action<Exception>? onError)
     {
-        FasterRecordStore store = FasterRecordStore.Open(directory, Small, onFault);
+        FasterRecordStore store = FasterRecordStore.Open(directory, Small, onError);
         for (int i = 1; i <= 40_000; i++)
         {
             store.Append(Key(i), Value(Key(i)), i);

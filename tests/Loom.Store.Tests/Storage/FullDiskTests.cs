@@ -214,8 +214,8 @@ internal sealed class FullDiskTests
             PageBytes = 4 << 20,
             SegmentBytes = 16 << 20,
         };
-        Exception? fault = null;
-        using FasterRecordStore store = FasterRecordStore.Open(root, options, e => fault = e);
+        Exception? exception = null;
+        using FasterRecordStore store = FasterRecordStore.Open(root, options, e => exception = e);
         int full = 5;
         store.Device.BeforeWrite = (_, _) =>
         {
@@ -229,7 +229,7 @@ internal sealed class FullDiskTests
             store.Append(new RecordKey(i, 0), new byte[FasterRecordStore.MaxRecordBytes], i);
         }
 
-        Assert.That(fault, Is.Null);
+        Assert.That(exception, Is.Null);
         Assert.That(Volatile.Read(ref full), Is.LessThan(0), "writes were refused, and then taken");
         Assert.That(
             store.TryRead(new RecordKey(1, 0), out ReadOnlyMemory<byte> record)

@@ -166,7 +166,7 @@ internal sealed class InstallationTests
     }
 
     /// <summary>
-    /// S4: what is there before the snapshot is nothing, and an answer from it would be "there is no such key".
+    /// S4: what is there before the snapshot is nothing, and a response from it would be "there is no such key".
     /// </summary>
     [Test]
     public void A_member_that_started_over_answers_no_read_before_its_snapshot_is_in_force()

@@ -26,12 +26,12 @@ internal sealed class OpenObstacleTests
     [TestCase("hlog.log.0", 500)]
     public void A_file_that_cannot_be_opened_now_ends_the_start_and_nothing_is_changed(string pattern, long logBase)
     {
-        List<string> answers;
+        List<string> responses;
         using (CheckpointDirectory live = new(Live))
         {
             live.ApplyMixed(1_000);
             live.Checkpoint();
-            answers = live.Answers();
+            responses = live.Answers();
         }
 
         string file = Directory.GetFiles(Live, pattern, SearchOption.AllDirectories).Single(),
@@ -52,7 +52,7 @@ internal sealed class OpenObstacleTests
         File.Delete(file);
         File.Move(aside, file);
         using CheckpointDirectory again = new(Live, CheckpointDirectory.Origin(logBase));
-        Assert.That((again.Opened?.At.Index, again.Answers()), Is.EqualTo(((long?)1_000, answers)));
+        Assert.That((again.Opened?.At.Index, again.Answers()), Is.EqualTo(((long?)1_000, responses)));
     }
 
     [TestCase(24, true, TestName = "EMFILE")]

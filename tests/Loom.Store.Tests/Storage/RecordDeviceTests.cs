@@ -24,7 +24,7 @@ internal sealed class RecordDeviceTests
         using RecordDevice device = new(
             Path.Combine(root, "hlog.log"),
             new RecordStoreOptions { PageBytes = Page, SegmentBytes = Page },
-            new RecordFaults(null)
+            new RecordErrors(null)
         );
         device.Initialize(Page);
         IntPtr page = Marshal.AllocHGlobal(Page);
@@ -58,7 +58,7 @@ internal sealed class RecordDeviceTests
         using RecordDevice device = new(
             Path.Combine(root, "hlog.log"),
             new RecordStoreOptions { PageBytes = Page, SegmentBytes = Page },
-            new RecordFaults(null)
+            new RecordErrors(null)
         );
         device.Initialize(Page);
         IntPtr page = Marshal.AllocHGlobal(Page);
@@ -80,7 +80,7 @@ internal sealed class RecordDeviceTests
     [Test]
     public void A_flush_behind_that_fails_ends_the_store_before_a_checkpoint_could_pass()
     {
-        RecordFaults faults = new(null);
+        RecordErrors faults = new(null);
         using RecordDevice device = new(
             Path.Combine(root, "hlog.log"),
             new RecordStoreOptions { PageBytes = Page, SegmentBytes = Page },

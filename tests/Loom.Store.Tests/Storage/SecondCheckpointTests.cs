@@ -42,14 +42,14 @@ internal sealed class SecondCheckpointTests
 
         using CheckpointDirectory unbroken = new(Path.Combine(root, "unbroken"));
         unbroken.ApplyMixed(1_000);
-        List<string> answers = unbroken.Answers();
+        List<string> responses = unbroken.Answers();
         unbroken.ApplyMixed(1_100);
         for (int i = 0; i < steps.Count; i++)
         {
             using CheckpointDirectory opened = new(Path.Combine(root, $"step{i}"));
             Assert.That(
                 opened.Answers(),
-                Is.EqualTo(opened.Index == 1_000 ? answers : unbroken.Answers()),
+                Is.EqualTo(opened.Index == 1_000 ? responses : unbroken.Answers()),
                 $"step {i} ({steps[i]})"
             );
         }
@@ -58,13 +58,13 @@ internal sealed class SecondCheckpointTests
     [Test]
     public void A_damaged_newest_of_two_checkpoints_at_one_entry_falls_back_to_the_other()
     {
-        List<string> answers;
+        List<string> responses;
         using (CheckpointDirectory machine = new(root))
         {
             machine.ApplyMixed(1_000);
             machine.Checkpoint();
             machine.Checkpoint();
-            answers = machine.Answers();
+            responses = machine.Answers();
         }
 
         string newest = Path.Combine(root, "checkpoint-00000000000000001000");
@@ -73,7 +73,7 @@ internal sealed class SecondCheckpointTests
         bytes[^1] ^= 1;
         File.WriteAllBytes(newest, bytes);
         using CheckpointDirectory again = new(root);
-        Assert.That(again.Answers(), Is.EqualTo(answers));
+        Assert.That(again.Answers(), Is.EqualTo(responses));
         Assert.That(File.Exists(newest), Is.False, "what cannot be used is in nobody's way");
         again.Checkpoint();
         Assert.That((File.Exists(newest), File.Exists(newest + ".before")), Is.EqualTo((true, true)));

@@ -139,13 +139,13 @@ internal sealed class SpaceReclaimRestartTests
         for (int i = 0; i < times; i++)
         {
             string path = Path.Combine(root, $"{i}");
-            List<string> answers;
+            List<string> responses;
             using (CheckpointDirectory live = new(path))
             {
                 live.Overwrite(keys: 2_000, rounds: 8, bytes: 1_000);
                 live.Compact(live.Machine.Revision);
                 live.Checkpoint();
-                answers = live.Answers();
+                responses = live.Answers();
                 live.Settle();
                 Thread.Sleep(i * 28 / (times - 1));
                 long began = Environment.TickCount64;
@@ -158,7 +158,7 @@ internal sealed class SpaceReclaimRestartTests
             }
 
             using CheckpointDirectory again = new(path);
-            Assert.That(again.Answers(), Is.EqualTo(answers));
+            Assert.That(again.Answers(), Is.EqualTo(responses));
         }
     }
 
@@ -170,7 +170,7 @@ internal sealed class SpaceReclaimRestartTests
     {
         const int Keys = 2_000,
             Bytes = 1_000;
-        List<string> answers;
+        List<string> responses;
         using (CheckpointDirectory live = new(root))
         {
             live.Overwrite(Keys, rounds: 16, Bytes);
@@ -190,7 +190,7 @@ internal sealed class SpaceReclaimRestartTests
 
             Assert.That(reached.Wait(60_000), Is.True);
             live.Checkpoint();
-            answers = live.Answers();
+            responses = live.Answers();
             live.Records.Reclaimer!.Close(0);
             closing.Set();
         }
@@ -201,7 +201,7 @@ internal sealed class SpaceReclaimRestartTests
             () => again.Settle(trims: false),
             Is.LessThanOrEqualTo((3L * Keys * Bytes / 2) + again.Records.Device.SegmentBytes).After(60_000, 20)
         );
-        Assert.That((again.Fault, again.Answers()), Is.EqualTo(((Exception?)null, answers)));
+        Assert.That((again.Fault, again.Answers()), Is.EqualTo(((Exception?)null, responses)));
     }
 
     /// <summary>Garbage: few keys, written over and over.</summary>

@@ -28,7 +28,7 @@ internal sealed class SpaceReclaimTests
     {
         const int Keys = 15_000,
             Bytes = 1_000;
-        List<string> answers;
+        List<string> responses;
         long index;
         using (CheckpointDirectory live = new(root))
         {
@@ -59,13 +59,13 @@ internal sealed class SpaceReclaimTests
             Assert.That((failure, live.Fault), Is.EqualTo(((Exception?)null, (Exception?)null)));
             Assert.That(live.Machine.Current.Sizes.TotalBytes, Is.EqualTo(live.FileBytes()).Within(30).Percent);
             Assert.That(live.Machine.Current.Sizes.InUseBytes, Is.EqualTo((long)Keys * (Bytes + 70)).Within(5).Percent);
-            answers = live.Answers();
+            responses = live.Answers();
             index = live.Index;
         }
 
         using CheckpointDirectory again = new(root);
         Assert.That(again.Index, Is.EqualTo(index));
-        Assert.That(again.Answers(), Is.EqualTo(answers));
+        Assert.That(again.Answers(), Is.EqualTo(responses));
     }
 
     // Goal: everything that goes on in a member at once does so without an error and without a wrong record. Method:
@@ -227,11 +227,11 @@ internal sealed class SpaceReclaimTests
     public void Files_that_the_checkpoint_before_needs_stay_until_it_goes()
     {
         long index;
-        List<string> answers;
+        List<string> responses;
         using (CheckpointDirectory live = new(root))
         {
             live.Overwrite(keys: 1_000, rounds: 20, bytes: 1_000);
-            (index, answers) = (live.Index, live.Answers());
+            (index, responses) = (live.Index, live.Answers());
             long begin = live.Records.BeginAddress;
             live.Compact(live.Machine.Revision);
             while (live.Machine.Trimming.Step(1_000)) { }
@@ -249,7 +249,7 @@ internal sealed class SpaceReclaimTests
         bytes[^1] ^= 1;
         File.WriteAllBytes(newest, bytes);
         using CheckpointDirectory before = new(root);
-        Assert.That((before.Index, before.Answers().SequenceEqual(answers)), Is.EqualTo((index, true)));
+        Assert.That((before.Index, before.Answers().SequenceEqual(responses)), Is.EqualTo((index, true)));
     }
 
     [Test]

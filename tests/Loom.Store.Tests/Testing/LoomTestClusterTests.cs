@@ -66,7 +66,7 @@ internal sealed class LoomTestClusterTests
         await cluster.AdvanceAsync(Life - TimeSpan.FromTicks(1));
         Assert.That(cluster[Other(killed)].Get(first.Token.Key), Is.Not.Null, "a crash gives nothing back");
         await cluster.AdvanceAsync(TimeSpan.FromTicks(1));
-        await using LockHandle second = await waiter.WaitAsync(Texts.Patience);
+        await using LockHandle second = await waiter.WaitAsync(Texts.Timeout);
         await second.Store.WriteAsync("a", "1");
         Assert.That(cluster.Restart(killed).Read("a"), Is.EqualTo("1"));
     }
@@ -75,11 +75,11 @@ internal sealed class LoomTestClusterTests
     public async Task A_job_stays_with_its_live_worker_and_is_taken_over_after_its_datacenter_is_killed()
     {
         await using LoomTestCluster cluster = new();
-        using CancellationTokenSource patience = new(Texts.Patience);
+        using CancellationTokenSource timeout = new(Texts.Timeout);
         LoomJobs jobs = new(cluster["west"], "mail");
         string id = (await jobs.EnqueueAsync("letter"u8.ToArray())).Id;
         await using JobWorker east = new LoomJobs(cluster["east"], "mail").OpenWorker();
-        await using JobClaim first = await east.ClaimAsync(patience.Token);
+        await using JobClaim first = await east.ClaimAsync(timeout.Token);
         await using JobWorker west = jobs.OpenWorker();
 
         await cluster.AdvanceAsync(TimeSpan.FromMinutes(11));
@@ -88,7 +88,7 @@ internal sealed class LoomTestClusterTests
         Assert.That((await jobs.GetAsync(id))?.Info.State, Is.EqualTo(JobState.Running));
         await cluster.AdvanceAsync(new JobWorkerOptions().TimeToLive);
 
-        await using JobClaim second = await west.ClaimAsync(patience.Token);
+        await using JobClaim second = await west.ClaimAsync(timeout.Token);
         Assert.That(second.Progress.ToArray(), Is.EqualTo("half"u8.ToArray()));
     }
 
@@ -186,7 +186,7 @@ internal sealed class LoomTestClusterTests
                 await cluster[All.Except(dead).FirstOrDefault(at)].WriteAsync($"k/{step}", "1");
                 expected[$"k/{step}"] = "1";
             }
-            catch (LoomException fault) when (fault.Outcome == WriteOutcome.NotApplied)
+            catch (LoomException exception) when (exception.Outcome == WriteOutcome.NotApplied)
             {
                 expected[$"k/{step}"] = null;
             }
@@ -203,9 +203,9 @@ internal sealed class LoomTestClusterTests
         }
     }
 
-    private static async Task CauseAsync(LoomTestCluster cluster, string at, int fault, HashSet<string> dead)
+    private static async Task CauseAsync(LoomTestCluster cluster, string at, int exception, HashSet<string> dead)
     {
-        switch (fault)
+        switch (exception)
         {
             case 0 or 1:
                 cluster.Cut(at);
@@ -230,7 +230,7 @@ internal sealed class LoomTestClusterTests
 
     private static async Task<(LoomErrorCode Code, WriteOutcome? Outcome)> FaultAsync(Task call)
     {
-        LoomException fault = (await Assert.CatchAsync<LoomException>(() => call))!;
-        return (fault.Code, fault.Outcome);
+        LoomException exception = (await Assert.CatchAsync<LoomException>(() => call))!;
+        return (exception.Code, exception.Outcome);
     }
 }

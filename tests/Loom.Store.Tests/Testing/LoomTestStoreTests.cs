@@ -39,7 +39,7 @@ internal sealed class LoomTestStoreTests
         await test.AdvanceAsync(TimeSpan.FromDays(3650));
 
         List<(string, long)> ended = [];
-        while (ended.Count < 2 && await watch.MoveNextAsync().AsTask().WaitAsync(Texts.Patience))
+        while (ended.Count < 2 && await watch.MoveNextAsync().AsTask().WaitAsync(Texts.Timeout))
         {
             ended.AddRange(
                 watch.Current.Events.Select(e => (Encoding.UTF8.GetString(e.Pair.Key.Span), e.Pair.ModRevision.Number))
@@ -62,7 +62,7 @@ internal sealed class LoomTestStoreTests
     [Test]
     public async Task A_holder_and_a_waiter_keep_their_places_across_a_long_advance()
     {
-        await using LoomTestStore test = new(new LoomOptions { RequestTimeout = Texts.Patience });
+        await using LoomTestStore test = new(new LoomOptions { RequestTimeout = Texts.Timeout });
         LoomLock jobs = new(test.Store, "jobs");
         LockHandle hold = await jobs.AcquireAsync();
         Task<LockHandle> waiter = jobs.AcquireAsync().AsTask();
@@ -75,7 +75,7 @@ internal sealed class LoomTestStoreTests
         await hold.Store.WriteAsync("a", "1");
         Assert.That(waiter.IsCompleted, Is.False);
         await hold.DisposeAsync();
-        await using LockHandle next = await waiter.WaitAsync(Texts.Patience);
+        await using LockHandle next = await waiter.WaitAsync(Texts.Timeout);
         Assert.That(next.Token.Revision, Is.EqualTo(hold.Token.Revision.Next), "its first claim");
     }
 
@@ -159,7 +159,7 @@ internal sealed class LoomTestStoreTests
     public async Task An_endless_loop_of_calls_behind_a_timer_does_not_hold_the_clock()
     {
         await using LoomTestStore test = new();
-        using CancellationTokenSource stop = new(Texts.Patience);
+        using CancellationTokenSource stop = new(Texts.Timeout);
         async Task SpinAsync()
         {
             await Task.Delay(Life, test.Time).ConfigureAwait(false);
@@ -191,7 +191,7 @@ internal sealed class LoomTestStoreTests
 
         TaskCompletionSource fired = new();
         using ITimer now = test.Time.CreateTimer(_ => fired.SetResult(), null, TimeSpan.Zero, Timeout.InfiniteTimeSpan);
-        await fired.Task.WaitAsync(Texts.Patience);
+        await fired.Task.WaitAsync(Texts.Timeout);
     }
 
     [Test]

@@ -5,7 +5,7 @@ namespace Loom.Store.Tests.Testing;
 /// <summary>Keys and values as text, and the limit of waits for what happens on other threads.</summary>
 internal static class Texts
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     public static Task<Revision> WriteAsync(this ILoomReplica store, string key, string value, long lease = 0) =>
         store.PutAsync(Encoding.UTF8.GetBytes(key), Encoding.UTF8.GetBytes(value), lease).AsTask();

@@ -96,7 +96,7 @@ internal sealed class UseLoomTestStoreTests
     }
 
     private static Task LeadsAsync(IHost host) =>
-        host.Services.GetRequiredService<TaskCompletionSource>().Task.WaitAsync(Texts.Patience);
+        host.Services.GetRequiredService<TaskCompletionSource>().Task.WaitAsync(Texts.Timeout);
 
     private static async Task<HealthStatus> HealthAsync(IHost host) =>
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status;

@@ -136,9 +136,9 @@ internal sealed class WriteFaultTests
         await UntilAsync(
             async () =>
             {
-                using CancellationTokenSource patience = new(200);
+                using CancellationTokenSource timeout = new(200);
                 await (
-                    (Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, 0, patience.Token).AsTask()
+                    (Task)cluster[Standby].PutAsync("lost"u8.ToArray(), default, 0, timeout.Token).AsTask()
                 ).ConfigureAwait(
                     ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
                 );

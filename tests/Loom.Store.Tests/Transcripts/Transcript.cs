@@ -38,7 +38,7 @@ internal sealed class Transcript : IDisposable
 
     public void Dispose() => machine.Dispose();
 
-    /// <summary>The text with the answers that the store gives now.</summary>
+    /// <summary>The text with the responses that the store gives now.</summary>
     public string Replay(string text)
     {
         StringBuilder output = new();
@@ -149,7 +149,7 @@ internal sealed class Transcript : IDisposable
     /// </summary>
     private string Propose(Command command)
     {
-        Fault? fault = RequestChecks.CheckForm(command, Limits) ?? RequestChecks.CheckKeys(command);
+        RequestError? fault = RequestChecks.CheckForm(command, Limits) ?? RequestChecks.CheckKeys(command);
         if (fault?.Code == LoomErrorCode.TooManyOperations)
         {
             return $"refused: {fault?.Code}"; // apply takes what any member may accept
@@ -167,7 +167,7 @@ internal sealed class Transcript : IDisposable
     private AuthState AuthNow => machine.Current.Auth.State;
 
     /// <summary>
-    /// as NAME [REVISION]: commands after it are a caller's, judged at the newest auth revision, or always at this one;
+    /// as NAME [REVISION]: commands after it are a caller's, checked at the newest auth revision, or always at this one;
     /// nobody: without a name; trusted: the process's own.
     /// </summary>
     private string Become(string[] words)
@@ -434,7 +434,7 @@ internal sealed class Transcript : IDisposable
         new(Bytes(words[1]), Bytes(words.Length > 2 && !IsOption(words[2]) ? words[2] : "\"\""))
         {
             Lease = Option(words, "lease"),
-            PreviousPair = words.Contains("prev"),
+            PreviousValue = words.Contains("prev"),
             IgnoreValue = words.Contains("ignore-value"),
             IgnoreLease = words.Contains("ignore-lease"),
         };
@@ -443,7 +443,7 @@ internal sealed class Transcript : IDisposable
         word is "prev" or "ignore-value" or "ignore-lease" || word.StartsWith("lease=", StringComparison.Ordinal);
 
     private static DeleteOperation Delete(string[] words) =>
-        new(Range(words[1])) { PreviousPairs = words.Contains("prev") };
+        new(Range(words[1])) { PreviousValues = words.Contains("prev") };
 
     private static RangeQuery Query(string[] words)
     {

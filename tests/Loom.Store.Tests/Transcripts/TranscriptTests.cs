@@ -3,8 +3,8 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Transcripts;
 
 /// <summary>
-/// Each text file beside this one is a manual page and a test: it drives the machine and records its answers.
-/// LOOM_REWRITE=DIRECTORY writes the answers of today into that directory (this one); then read the difference before
+/// Each text file beside this one is a manual page and a test: it drives the machine and records its responses.
+/// LOOM_REWRITE=DIRECTORY writes the responses of today into that directory (this one); then read the difference before
 /// you commit it.
 /// </summary>
 internal sealed class TranscriptTests

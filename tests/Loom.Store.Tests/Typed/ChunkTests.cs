@@ -89,22 +89,22 @@ internal sealed class ChunkTests
         LoomMap<int, byte[]> map = new(store, "m", SmallChunks);
         await map.PutAsync(1, Old);
 
-        // Only the steps of this test count: the store's own duties propose, too.
+        // Only the steps of this test count: the store's own tasks propose, too.
         AsyncLocal<bool> isWriter = new() { Value = true };
         int done = 0;
-        node.LostAnswer = () => isWriter.Value && ++done == steps ? Unknown : null;
+        node.LostResponse = () => isWriter.Value && ++done == steps ? Unknown : null;
         node.Fault = _ => done >= steps ? new RaftException(RaftErrorCode.Stopped, "dead") : null;
         WriteOutcome? outcome = null;
         try
         {
             await map.PutAsync(1, New);
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
-            outcome = fault.Outcome;
+            outcome = exception.Outcome;
         }
 
-        (node.Fault, node.LostAnswer) = (null, null);
+        (node.Fault, node.LostResponse) = (null, null);
         Assert.That(
             outcome,
             Is.EqualTo(

@@ -210,7 +210,7 @@ internal sealed class LoomIndexTests
                     }
                 );
             }
-            catch (LoomException fault) when (fault.Code is LoomErrorCode.UniqueViolation)
+            catch (LoomException exception) when (exception.Code is LoomErrorCode.UniqueViolation)
             {
                 // The email is taken.
             }

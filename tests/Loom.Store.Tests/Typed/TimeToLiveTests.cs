@@ -111,9 +111,9 @@ internal sealed class TimeToLiveTests
     public async Task A_lease_that_was_revoked_or_never_confirmed_is_not_used_again()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        node.LostAnswer = () => Unknown;
+        node.LostResponse = () => Unknown;
         Assert.That(async () => await store.PutAsync("a", 1, Day), Refused(LoomErrorCode.DeadlineExceeded));
-        node.LostAnswer = null;
+        node.LostResponse = null;
         await store.PutAsync("a", 1, Day);
         await store.Leases.RevokeAsync(store.Get("a"u8.ToArray())!.Lease);
 

@@ -92,9 +92,9 @@ internal sealed class TypedStoreTests
     public async Task A_block_whose_answer_was_lost_is_never_given_out()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
-        node.LostAnswer = () => Unknown;
+        node.LostResponse = () => Unknown;
         Assert.That(async () => await store.NextIdAsync("ids"), Throws.TypeOf<OutcomeUnknownException>());
-        node.LostAnswer = null;
+        node.LostResponse = null;
         Assert.That(await store.NextIdAsync("ids"), Is.EqualTo(101));
     }
 

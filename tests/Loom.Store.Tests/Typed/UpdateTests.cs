@@ -61,7 +61,7 @@ internal sealed class UpdateTests
             );
             Assert.That((map.Get(0), map.Get(1)), Is.EqualTo((40, 40)));
             Assert.That(store.Status.Raft.LastIndex - firstEntry, Is.AtMost(100), "820 without the queue");
-            Assert.That(KeyTurns.Of(store).Count, Is.Zero);
+            Assert.That(KeyedLock.Of(store).Count, Is.Zero);
         }
         finally
         {
@@ -94,11 +94,11 @@ internal sealed class UpdateTests
             async () => await store.CommitAsync(t => t.Update(map, "n", Increment)),
         ];
 
-        node.LostAnswer = () => Unknown;
+        node.LostResponse = () => Unknown;
         Assert.That(async () => await ways[way](), Throws.TypeOf<OutcomeUnknownException>());
         Assert.That((runs, map.Get("n")), Is.EqualTo((1, 1)));
 
-        node.LostAnswer = null;
+        node.LostResponse = null;
         await ways[way]();
         Assert.That(map.Get("n"), Is.EqualTo(2), "the turn was given back");
     }
@@ -151,7 +151,7 @@ internal sealed class UpdateTests
                 winner.PutAsync("n", 7).AsTask().GetAwaiter().GetResult();
             }
         });
-        LoomMap<string, int> map = new(unlucky, "m", new LoomMapOptions { Patience = TimeSpan.FromMilliseconds(1) });
+        LoomMap<string, int> map = new(unlucky, "m", new LoomMapOptions { Timeout = TimeSpan.FromMilliseconds(1) });
 
         Assert.That(async () => await map.UpdateAsync("n", old => old + 1), Refused(LoomErrorCode.Conflict));
         Assert.That(map.Get("n"), Is.EqualTo(7));
@@ -160,7 +160,7 @@ internal sealed class UpdateTests
     [Test]
     public async Task The_queue_of_a_key_is_bounded_keeps_its_order_and_forgets_those_who_left()
     {
-        KeyTurns turns = new();
+        KeyedLock turns = new();
         TimeSpan patient = TimeSpan.FromHours(1);
         using CancellationTokenSource cancel = new();
         Assert.That(await turns.EnterAsync("a", patient, default), Is.False);
@@ -172,7 +172,7 @@ internal sealed class UpdateTests
         Task<bool>[] waiting =
         [
             .. Enumerable
-                .Range(1, KeyTurns.MaxCallers - 1)
+                .Range(1, KeyedLock.MaxCallers - 1)
                 .Select(_ => turns.EnterAsync("a", patient, default).AsTask()),
         ];
         Assert.That(async () => await turns.EnterAsync("a", patient, default), Refused(LoomErrorCode.Overloaded));

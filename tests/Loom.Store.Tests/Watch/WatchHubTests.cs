@@ -33,7 +33,7 @@ internal sealed class WatchHubTests
         machine.Condemn();
         Assert.That(
             () => machine.Watches.Add(All()),
-            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(Faults.Condemned().Code)
+            Throws.InstanceOf<LoomException>().With.Property("Code").EqualTo(NodeErrors.Condemned().Code)
         );
         Assert.That(machine.Watches.Count, Is.Zero);
     }
@@ -113,7 +113,7 @@ internal sealed class WatchHubTests
     public void A_previous_pair_stays_with_the_event_only_where_it_is_small(int length, bool stays)
     {
         Owner owner = new();
-        Watcher watcher = new(new WatchQuery(KeyRange.All) { PreviousPairs = true }, owner);
+        Watcher watcher = new(new WatchQuery(KeyRange.All) { PreviousValues = true }, owner);
         machine.Watches.Add(watcher);
         Put("a", length);
         Put("a", 1);

@@ -115,7 +115,7 @@ internal sealed class WatchModelTests
                 From = new Revision(random.Next(3) == 0 ? 0 : random.Next(1, (int)model.Revision + 4)),
                 Puts = random.Next(5) > 0,
                 Deletes = random.Next(5) > 0,
-                PreviousPairs = random.Next(2) == 0,
+                PreviousValues = random.Next(2) == 0,
             };
 
         /// <summary>Another replica has applied as much, or more; its state is installed over this one's.</summary>
@@ -263,12 +263,12 @@ internal sealed class WatchModelTests
             for (int i = 0; i < delivered.Count; i++)
             {
                 bool mayBeGone =
-                    !watcher.Query.PreviousPairs || expected[i].Pair.ModRevision.Number - 1 < model.Compacted;
+                    !watcher.Query.PreviousValues || expected[i].Pair.ModRevision.Number - 1 < model.Compacted;
                 Assert.That(
                     Text(delivered[i].Previous),
                     Is.EqualTo(Text(expected[i].Previous)).Or.EqualTo(mayBeGone ? "" : Text(expected[i].Previous))
                 );
-                Assert.That(watcher.Query.PreviousPairs || delivered[i].Previous is null, Is.True);
+                Assert.That(watcher.Query.PreviousValues || delivered[i].Previous is null, Is.True);
             }
 
             through = batch.Revision.Number;

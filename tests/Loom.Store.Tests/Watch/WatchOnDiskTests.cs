@@ -91,7 +91,7 @@ internal sealed class WatchOnDiskTests
                 new WatchQuery(range)
                 {
                     From = new Revision(from),
-                    PreviousPairs = isOne,
+                    PreviousValues = isOne,
                     Progress = true,
                 },
                 limit.Token

@@ -73,7 +73,7 @@ public sealed class SampleTests
         {
             return File.ReadAllText(Path.Combine(process, "cmdline"));
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             // It has just ended, or it is no process.
             return "";

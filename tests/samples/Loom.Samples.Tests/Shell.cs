@@ -8,7 +8,7 @@ namespace Loom.Samples.Tests;
 internal static class Shell
 {
     /// <summary>Below the ten minutes after which .ci/run ends a test without its output.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(8);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(8);
 
     public static bool Has(string program) =>
         $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin"
@@ -43,7 +43,7 @@ internal static class Shell
         using Process bash = Process.Start(start)!;
         Task<string> output = bash.StandardOutput.ReadToEndAsync();
         Task<string> errors = bash.StandardError.ReadToEndAsync();
-        using CancellationTokenSource limit = new(Patience);
+        using CancellationTokenSource limit = new(Timeout);
         await using (limit.Token.Register(() => bash.Kill(entireProcessTree: true)))
         {
             await bash.WaitForExitAsync();

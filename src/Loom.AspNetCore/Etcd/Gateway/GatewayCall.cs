@@ -19,7 +19,7 @@ internal sealed class GatewayCall : IAsyncDisposable
 
     private readonly Pipe requests = new();
     private readonly Pipe responses = new();
-    private readonly HeaderDictionary answer = [];
+    private readonly HeaderDictionary response = [];
     private readonly MethodDescriptor method;
     private readonly CancellationTokenSource lifetime;
     private Task running = Task.CompletedTask;
@@ -35,7 +35,7 @@ internal sealed class GatewayCall : IAsyncDisposable
     {
         get
         {
-            if (!int.TryParse(answer["grpc-status"], NumberStyles.None, CultureInfo.InvariantCulture, out int code))
+            if (!int.TryParse(response["grpc-status"], NumberStyles.None, CultureInfo.InvariantCulture, out int code))
             {
                 return new Status(StatusCode.Cancelled, "context canceled");
             }
@@ -45,7 +45,7 @@ internal sealed class GatewayCall : IAsyncDisposable
                 (StatusCode)code,
                 code == (int)StatusCode.DeadlineExceeded
                     ? "context deadline exceeded"
-                    : Uri.UnescapeDataString(answer["grpc-message"].ToString())
+                    : Uri.UnescapeDataString(response["grpc-message"].ToString())
             );
         }
     }
@@ -58,7 +58,7 @@ internal sealed class GatewayCall : IAsyncDisposable
             GatewayRoutes.GrpcPath(method),
             call.requests.Reader,
             call.responses.Writer,
-            call.answer,
+            call.response,
             call.lifetime
         );
         inner.SetEndpoint(endpoint);
@@ -77,7 +77,7 @@ internal sealed class GatewayCall : IAsyncDisposable
     /// <summary>The client has no more requests.</summary>
     public ValueTask EndRequestsAsync() => requests.Writer.CompleteAsync();
 
-    /// <summary>The next answer; null: there is none, and <see cref="Status"/> says how it ended.</summary>
+    /// <summary>The next response; null: there is none, and <see cref="Status"/> says how it ended.</summary>
     public async ValueTask<IMessage?> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)

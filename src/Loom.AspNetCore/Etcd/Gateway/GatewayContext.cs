@@ -13,7 +13,7 @@ internal static class GatewayContext
     private const string MetadataPrefix = "Grpc-Metadata-";
 
     /// <summary>As pairs, as gRPC's bytes, as the message that is made of them, and as text.</summary>
-    private static readonly AnswerCopies Copies = new(4);
+    private static readonly ResponseCopies Copies = new(4);
 
     /// <summary>
     /// Who calls, until when, and in which trace. Everything else that HTTP clients send (hosts, agents, cookies) is none of gRPC's
@@ -26,7 +26,7 @@ internal static class GatewayContext
         string path,
         PipeReader requests,
         PipeWriter responses,
-        IHeaderDictionary answer,
+        IHeaderDictionary response,
         CancellationTokenSource lifetime
     )
     {
@@ -42,7 +42,7 @@ internal static class GatewayContext
             }
         );
         features.Set<IRequestBodyPipeFeature>(new RequestBody(requests));
-        features.Set<IHttpResponseFeature>(new Response(outer) { Headers = answer });
+        features.Set<IHttpResponseFeature>(new Response(outer) { Headers = response });
         features.Set<IHttpResponseBodyFeature>(new ResponseBody(responses));
         features.Set<IHttpRequestLifetimeFeature>(new Lifetime(lifetime));
         features.Set(Copies);
@@ -87,7 +87,7 @@ internal static class GatewayContext
     /// <summary>Never begun: gRPC then leaves its status among the headers, where it is found.</summary>
     private sealed class Response(HttpContext outer) : HttpResponseFeature
     {
-        /// <summary>What waits for the end of the answer waits for the one that the client gets.</summary>
+        /// <summary>What waits for the end of the response waits for the one that the client gets.</summary>
         public override void OnCompleted(Func<object, Task> callback, object state) =>
             outer.Response.OnCompleted(callback, state);
     }

@@ -5,7 +5,7 @@ namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// The requests of a body, one at a time. Who sends one keeps nothing of it: a stream may stay open for days after its
-/// first request, and what a request took of the <see cref="RequestRoom"/> is free when the service has it.
+/// first request, and what a request took of the <see cref="RequestBudget"/> is free when the service has it.
 /// </summary>
 internal sealed class GatewayRequests(JsonBody body, MethodDescriptor method) : IDisposable
 {

@@ -12,10 +12,10 @@ internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string messag
 
 /// <summary>
 /// The JSON values of a request's body, one after the other as they arrive. Bounded: a value has a size, a number of
-/// values in it (<see cref="RequestRoom"/>) and a time to arrive in, once it has begun (the first: once it is waited
+/// values in it (<see cref="RequestBudget"/>) and a time to arrive in, once it has begun (the first: once it is waited
 /// for); between values a client may take as long as it likes, as on a stream of gRPC.
 /// </summary>
-internal sealed class JsonBody(PipeReader body, RequestRoom room, TimeSpan patience)
+internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan timeout)
 {
     private readonly JsonScanner scanner = new();
     private ArrayBufferWriter<byte> value = new();
@@ -38,7 +38,7 @@ internal sealed class JsonBody(PipeReader body, RequestRoom room, TimeSpan patie
                 // Once for a value: else a byte now and then would keep it alive.
                 isArmed = true;
                 isFirst = false;
-                slow.CancelAfter(patience);
+                slow.CancelAfter(timeout);
             }
 
             ReadResult read = await ReadMoreAsync(slow.Token, cancellationToken).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class JsonBody(PipeReader body, RequestRoom room, TimeSpan patie
         {
             // Its buffer goes, too: the body may be a stream's, and stay for days.
             value = new ArrayBufferWriter<byte>();
-            room.Give(ref held);
+            budget.Give(ref held);
         }
 
         value.ResetWrittenCount();
@@ -95,7 +95,7 @@ internal sealed class JsonBody(PipeReader body, RequestRoom room, TimeSpan patie
         {
             throw new JsonBodyException(
                 Grpc.Core.StatusCode.DeadlineExceeded,
-                $"the request's body did not arrive within {patience.TotalSeconds} s"
+                $"the request's body did not arrive within {timeout.TotalSeconds} s"
             );
         }
         catch (BadHttpRequestException exception)
@@ -130,10 +130,10 @@ internal sealed class JsonBody(PipeReader body, RequestRoom room, TimeSpan patie
     private void RequireRoom(int bytes)
     {
         string? trouble =
-            bytes > room.MaxJsonBytes ? $"grpc: received message larger than max ({bytes} vs. {room.MaxJsonBytes})"
-            : scanner.Values > room.MaxParts
-                ? $"grpc: received message larger than max ({scanner.Values} vs. {room.MaxParts} JSON values)"
-            : !room.TryGrow(ref held, bytes, scanner.Values) ? EtcdError.TooManyRequests
+            bytes > budget.MaxJsonBytes ? $"grpc: received message larger than max ({bytes} vs. {budget.MaxJsonBytes})"
+            : scanner.Values > budget.MaxParts
+                ? $"grpc: received message larger than max ({scanner.Values} vs. {budget.MaxParts} JSON values)"
+            : !budget.TryGrow(ref held, bytes, scanner.Values) ? EtcdError.TooManyRequests
             : null;
         if (trouble is not null)
         {

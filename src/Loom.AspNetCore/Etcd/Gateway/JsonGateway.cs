@@ -9,10 +9,10 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
-/// etcd's API as JSON over HTTP: a POST of a request gives its answer, or a stream of answers, one line each. The
+/// etcd's API as JSON over HTTP: a POST of a request gives its response, or a stream of responses, one line each. The
 /// services are those of gRPC (<see cref="GatewayCall"/>); here is only what happens between a body and a call.
 /// </summary>
-internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
+internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budget)
 {
     private FrozenDictionary<string, Endpoint> endpoints = FrozenDictionary<string, Endpoint>.Empty;
 
@@ -41,13 +41,13 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
             )
         )
         {
-            await GatewayAnswer.WriteTextAsync(context.Response, StatusCodes.Status404NotFound).ConfigureAwait(false);
+            await GatewayResponse.WriteTextAsync(context.Response, StatusCodes.Status404NotFound).ConfigureAwait(false);
             return;
         }
 
         if (!HttpMethods.IsPost(context.Request.Method))
         {
-            await GatewayAnswer
+            await GatewayResponse
                 .WriteTextAsync(context.Response, StatusCodes.Status405MethodNotAllowed)
                 .ConfigureAwait(false);
             return;
@@ -60,7 +60,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
         }
 
         context.Features.Set<IHttpResponseBodyFeature>(
-            new PacedAnswer(context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(), limits.AnswerPatience)
+            new PacedResponse(context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(), limits.ResponseTimeout)
         );
         try
         {
@@ -71,14 +71,14 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
                 && exception is OperationCanceledException or IOException
             )
         {
-            // The client has gone, so there is no answer to send.
+            // The client has gone, so there is no response to send.
         }
     }
 
     private async Task CallAsync(HttpContext context, MethodDescriptor method)
     {
         using GatewayRequests requests = new(
-            new JsonBody(context.Request.BodyReader, room.Of(context), limits.BodyPatience),
+            new JsonBody(context.Request.BodyReader, budget.Of(context), limits.BodyTimeout),
             method
         );
         bool isAny;
@@ -98,7 +98,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
                 method.IsClientStreaming && exception.Code == StatusCode.InvalidArgument
                     ? StatusCode.Unknown
                     : exception.Code;
-            await GatewayAnswer
+            await GatewayResponse
                 .WriteAsync(context.Response, new Status(code, exception.Message), context.RequestAborted)
                 .ConfigureAwait(false);
             return;
@@ -113,11 +113,11 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
 
         await requests.SendAsync(call, context.RequestAborted).ConfigureAwait(false);
         await call.EndRequestsAsync().ConfigureAwait(false);
-        Task answer = method.IsServerStreaming ? StreamAsync(context, call) : AnswerAsync(context, call);
-        await answer.ConfigureAwait(false);
+        Task response = method.IsServerStreaming ? StreamAsync(context, call) : RespondAsync(context, call);
+        await response.ConfigureAwait(false);
     }
 
-    private static async Task AnswerAsync(HttpContext context, GatewayCall call)
+    private static async Task RespondAsync(HttpContext context, GatewayCall call)
     {
         IMessage? message = await call.ReadAsync(context.RequestAborted).ConfigureAwait(false);
 
@@ -127,13 +127,13 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
         if (message is not null && end is null && status.StatusCode == StatusCode.OK)
         {
             // The text is made at once. The message must not wait with it for a slow client.
-            Task written = GatewayAnswer.WriteAsync(context.Response, message, context.RequestAborted);
+            Task written = GatewayResponse.WriteAsync(context.Response, message, context.RequestAborted);
             message = null;
             await written.ConfigureAwait(false);
         }
         else
         {
-            await GatewayAnswer.WriteAsync(context.Response, status, context.RequestAborted).ConfigureAwait(false);
+            await GatewayResponse.WriteAsync(context.Response, status, context.RequestAborted).ConfigureAwait(false);
         }
 
         // Now, not when the service has ended too: behind a deadline that passed it may still be at work.
@@ -144,21 +144,21 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
     {
         while (await call.ReadAsync(context.RequestAborted).ConfigureAwait(false) is { } message)
         {
-            await GatewayAnswer
+            await GatewayResponse
                 .WritePieceAsync(context.Response, message, context.RequestAborted)
                 .ConfigureAwait(false);
         }
 
         if (call.Status.StatusCode != StatusCode.OK)
         {
-            await GatewayAnswer
+            await GatewayResponse
                 .WritePieceAsync(context.Response, call.Status, context.RequestAborted)
                 .ConfigureAwait(false);
         }
         else if (!context.Response.HasStarted)
         {
             // A stream without messages is a stream all the same: chunked.
-            GatewayAnswer.Begin(context.Response, StatusCode.OK);
+            GatewayResponse.Begin(context.Response, StatusCode.OK);
             await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false);
         }
 
@@ -186,7 +186,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestRoom room)
     }
 
     /// <summary>
-    /// Requests, as the body brings them. The first that cannot be read ends them, as in etcd; the answers go on.
+    /// Requests, as the body brings them. The first that cannot be read ends them, as in etcd; the responses go on.
     /// </summary>
     private static async Task SendAllAsync(
         GatewayCall call,

@@ -5,7 +5,7 @@ namespace Loom.AspNetCore.Etcd.Tokens;
 
 /// <summary>
 /// The key that signs tokens, by one method of RFC 7518: those of etcd's <c>sign-method</c> that .NET has. A token is
-/// judged by this method alone, whatever it says of itself.
+/// checked by this method alone, whatever it says of itself.
 /// </summary>
 /// <param name="Method">Its name, such as RS256.</param>
 /// <param name="Sign">Null: the private key is not here, so tokens can only be checked.</param>

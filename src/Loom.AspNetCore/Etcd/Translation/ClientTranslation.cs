@@ -26,7 +26,7 @@ internal static class ClientTranslation
         {
             Revision = revision,
             Succeeded = response.Succeeded,
-            Results = [.. response.Responses.Select(answer => Result(answer, revision))],
+            Results = [.. response.Responses.Select(result => Result(result, revision))],
         };
 
     private static Wire.Compare Condition(Compare compare)
@@ -70,7 +70,7 @@ internal static class ClientTranslation
                     Key = Bytes(put.Key),
                     Value = Bytes(put.Value),
                     Lease = put.Lease,
-                    PrevKv = put.PreviousPair,
+                    PrevKv = put.PreviousValue,
                     IgnoreValue = put.IgnoreValue,
                     IgnoreLease = put.IgnoreLease,
                 },
@@ -81,7 +81,7 @@ internal static class ClientTranslation
                 {
                     Key = Bytes(delete.Range.Start),
                     RangeEnd = Bytes(delete.Range.End),
-                    PrevKv = delete.PreviousPairs,
+                    PrevKv = delete.PreviousValues,
                 },
             },
             RangeOperation range => new() { RequestRange = Request(range.Query) },
@@ -106,8 +106,8 @@ internal static class ClientTranslation
             MaxCreateRevision = query.MaxCreateRevision.Number,
         };
 
-    private static OperationResult Result(Wire.ResponseOp answer, Revision revision) =>
-        answer switch
+    private static OperationResult Result(Wire.ResponseOp result, Revision revision) =>
+        result switch
         {
             { ResponseRange: { } range } => new RangeResult
             {
@@ -127,7 +127,7 @@ internal static class ClientTranslation
                 Deleted = delete.Deleted,
                 Previous = [.. delete.PrevKvs.Select(Pair)],
             },
-            _ => Result(answer.ResponseTxn, revision),
+            _ => Result(result.ResponseTxn, revision),
         };
 
     private static KeyValue Pair(Wire.KeyValue pair) =>

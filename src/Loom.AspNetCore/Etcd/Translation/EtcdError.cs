@@ -150,7 +150,7 @@ internal static class EtcdError
                 StatusCode.Unavailable,
                 Stopped
             ),
-            LoomErrorCode.Overloaded or LoomErrorCode.TooManyLeases or LoomErrorCode.AnswerTooLarge => (
+            LoomErrorCode.Overloaded or LoomErrorCode.TooManyLeases or LoomErrorCode.ResponseTooLarge => (
                 StatusCode.ResourceExhausted,
                 TooManyRequests
             ),

@@ -7,7 +7,7 @@ namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
 /// etcd's requests in the store's words. It checks the form of a request in etcd's order, so that a request with
-/// several faults gets etcd's answer;
+/// several faults gets etcd's response;
 /// everything that depends on state is the store's. Keys and values are not copied: the parser made them for this
 /// request alone.
 /// </summary>
@@ -69,7 +69,7 @@ internal static class RequestTranslation
         return new PutOperation(request.Key.Memory, request.Value.Memory)
         {
             Lease = request.Lease,
-            PreviousPair = request.PrevKv,
+            PreviousValue = request.PrevKv,
             IgnoreValue = request.IgnoreValue,
             IgnoreLease = request.IgnoreLease,
         };
@@ -82,7 +82,7 @@ internal static class RequestTranslation
             throw EtcdError.Refused(LoomErrorCode.EmptyKey);
         }
 
-        return new DeleteOperation(Keys(request.Key, request.RangeEnd)) { PreviousPairs = request.PrevKv };
+        return new DeleteOperation(Keys(request.Key, request.RangeEnd)) { PreviousValues = request.PrevKv };
     }
 
     /// <summary>

@@ -6,7 +6,7 @@ using Wire = Loom.AspNetCore.Etcd.Protos;
 namespace Loom.AspNetCore.Etcd.Translation;
 
 /// <summary>
-/// The store's answers in etcd's words. Bytes are wrapped, not copied: the store never changes a value it handed out.
+/// The store's responses in etcd's words. Bytes are wrapped, not copied: the store never changes a value it handed out.
 /// </summary>
 internal static class ResponseTranslation
 {
@@ -99,7 +99,7 @@ internal static class ResponseTranslation
 
     /// <summary>
     /// The node's own retry met its first application: what was read is gone (P2). Plain puts answer nothing but the
-    /// revision, so their answer is whole;
+    /// revision, so their response is whole;
     /// anything that read would be an invention, so the client gets the code of an unknown outcome and asks again.
     /// </summary>
     private static void FillDeduplicated(

@@ -16,7 +16,7 @@ internal static class WatchTranslation
             From = new Revision(request.StartRevision),
             Puts = !request.Filters.Contains(Wire.WatchCreateRequest.Types.FilterType.Noput),
             Deletes = !request.Filters.Contains(Wire.WatchCreateRequest.Types.FilterType.Nodelete),
-            PreviousPairs = request.PrevKv,
+            PreviousValues = request.PrevKv,
             Progress = request.ProgressNotify,
         };
 

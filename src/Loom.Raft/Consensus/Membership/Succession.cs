@@ -37,7 +37,7 @@ internal sealed class Succession(CoreState state, Replicator replicator, Leaders
 
     /// <summary>
     /// A member without a vote is gone with the joint configuration already, so no leader sends it anything. But it may
-    /// have asked for this change, and must ask the new leader for the answer. One heartbeat tells it who that is.
+    /// have asked for this change, and must ask the new leader for the response. One heartbeat tells it who that is.
     /// </summary>
     private void GreetRemoved()
     {

@@ -90,6 +90,6 @@ internal static class DirectoryReport
     private static void AddEvents(ReportArchive archive, string folder, string directory) =>
         archive.Add(
             $"{folder}/events.txt",
-            EventLines.Of(LoomDirectory.ReadEvents(directory).Select(ExaminationService.Describe))
+            EventLines.Of(LoomDirectory.ReadEvents(directory).Select(InspectionService.Describe))
         );
 }

@@ -24,7 +24,7 @@ internal static class EventLines
     private static string TextOf(CollectedEvent one) =>
         IsHarmless(one.Id) && !QuotesToken(one.Text) ? one.Text.ReplaceLineEndings(" ") : LeftOut;
 
-    /// <summary>Consensus, the store's own duties and records, changes of the status, backups, TLS files, and connections.</summary>
+    /// <summary>Consensus, the store's own tasks and records, changes of the status, backups, TLS files, and connections.</summary>
     private static bool IsHarmless(int id) =>
         id
             is (>= 2001 and <= 2099)

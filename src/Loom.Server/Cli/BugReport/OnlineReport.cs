@@ -15,8 +15,8 @@ internal static class OnlineReport
     /// <exception cref="CommandException">No endpoint answers, or the caller is refused.</exception>
     public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
     {
-        using Consultation consultation = new(session, wait);
-        Observations seen = await consultation.ObserveAsync().ConfigureAwait(false);
+        using DoctorClient doctor = new(session, wait);
+        Observations seen = await doctor.ObserveAsync().ConfigureAwait(false);
         DoctorReport report = new(seen, Diagnosis.Of(seen));
         if (report.Exit == ExitCode.Unreachable)
         {
@@ -38,7 +38,7 @@ internal static class OnlineReport
             return false;
         }
 
-        CollectResponse? records = await RecordsAsync(archive, consultation).ConfigureAwait(false);
+        CollectResponse? records = await RecordsAsync(archive, doctor).ConfigureAwait(false);
         foreach (ExaminedMember member in cluster.Members)
         {
             Add(archive, member, records);
@@ -47,11 +47,11 @@ internal static class OnlineReport
         return true;
     }
 
-    private static async Task<CollectResponse?> RecordsAsync(ReportArchive archive, Consultation consultation)
+    private static async Task<CollectResponse?> RecordsAsync(ReportArchive archive, DoctorClient doctor)
     {
         try
         {
-            CollectResponse records = await consultation.CollectAsync().ConfigureAwait(false);
+            CollectResponse records = await doctor.CollectAsync().ConfigureAwait(false);
             archive.Add("events.txt", EventLines.Of(records.Events));
             if (records.EventsLeftOut > 0)
             {
@@ -104,12 +104,12 @@ internal static class OnlineReport
     private static string Lines(string prefix, SortedDictionary<string, string> settings) =>
         string.Concat(settings.Select(setting => $"{prefix}{setting.Key}\t{setting.Value}\n"));
 
-    private static string Indented(StatusFacts status)
+    private static string Indented(StatusReport status)
     {
         using MemoryStream bytes = new();
         using (Utf8JsonWriter json = new(bytes, new JsonWriterOptions { Indented = true }))
         {
-            JsonSerializer.Serialize(json, status, FactsJson.Default.StatusFacts);
+            JsonSerializer.Serialize(json, status, ReportJson.Default.StatusReport);
         }
 
         return Encoding.UTF8.GetString(bytes.ToArray()) + "\n";

@@ -8,7 +8,7 @@ namespace Loom.Server.Cli.Client;
 /// <summary>
 /// Calls of the command line: each goes to the first endpoint that can be connected to. An endpoint that took the
 /// request is never left for another one, because a write might then happen twice. A member that stops, and says that it
-/// applied nothing, did not take it. A frozen member takes connections, so each endpoint but the last must first answer a
+/// applied nothing, did not take it. A frozen member takes connections, so each endpoint but the last must first response a
 /// call that changes nothing.
 /// </summary>
 internal sealed class NodeClient : IDisposable
@@ -210,8 +210,8 @@ internal sealed class NodeClient : IDisposable
             throw new OperationCanceledException("interrupted", exception, cancellationToken);
         }
 
-        return exception is RpcException fault
-            ? RpcFailure.Translate(fault, write: false, endpoint)
+        return exception is RpcException error
+            ? RpcFailure.Translate(error, write: false, endpoint)
             : new CommandException(
                 ExitCode.NoQuorum,
                 $"{endpoint} sent nothing for {timeout.TotalSeconds} s",
@@ -256,7 +256,7 @@ internal sealed class NodeClient : IDisposable
             {
                 CommandException translated =
                     exception as CommandException ?? RpcFailure.Translate((RpcException)exception, write, endpoint);
-                if (exception is RpcException fault && RpcFailure.IsLeftForAnother(fault, write))
+                if (exception is RpcException error && RpcFailure.IsLeftForAnother(error, write))
                 {
                     stopping ??= translated;
                     continue;

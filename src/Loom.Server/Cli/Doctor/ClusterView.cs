@@ -5,17 +5,17 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Doctor;
 
 /// <summary>A member that gave its facts.</summary>
-internal sealed record Examined(ExaminedMember Member, MemberFacts Facts)
+internal sealed record Examined(ExaminedMember Member, MemberReport Facts)
 {
     public string Name => Member.Name;
 
-    public LinkFacts? LinkTo(ExaminedMember other) => Facts.Links.FirstOrDefault(link => link.To == other.Id);
+    public LinkReport? LinkTo(ExaminedMember other) => Facts.Links.FirstOrDefault(link => link.To == other.Id);
 }
 
 /// <summary>The facts of a cluster, with what several rules derive from them.</summary>
 internal sealed class ClusterView
 {
-    public ClusterView(ClusterFacts facts)
+    public ClusterView(ClusterReport facts)
     {
         Members =
         [

@@ -2,7 +2,7 @@ using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 
-/// <summary>Judges observations. It is a pure function, and so is each rule below it.</summary>
+/// <summary>Checks observations. It is a pure function, and so is each rule below it.</summary>
 internal static class Diagnosis
 {
     /// <summary>The worst first.</summary>
@@ -15,7 +15,7 @@ internal static class Diagnosis
                 .ThenBy(finding => string.Join(',', finding.Members), StringComparer.Ordinal),
         ];
 
-    private static IEnumerable<Finding> OfCluster(ClusterFacts facts)
+    private static IEnumerable<Finding> OfCluster(ClusterReport facts)
     {
         ClusterView cluster = new(facts);
         return
@@ -33,7 +33,7 @@ internal static class Diagnosis
     private static IEnumerable<Finding> OfEndpoints(Observations seen)
     {
         bool isBlind = seen.Cluster is null;
-        foreach (EndpointFacts endpoint in seen.Endpoints)
+        foreach (EndpointReport endpoint in seen.Endpoints)
         {
             string said = Words.Sentence(endpoint.Problem);
             if (endpoint.State == EndpointState.Down)

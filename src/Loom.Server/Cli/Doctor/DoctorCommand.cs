@@ -10,7 +10,7 @@ internal static class DoctorCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Option<string> wait = WaitOption(DoctorQuestions.UsualWait);
+        Option<string> wait = WaitOption(DoctorRpc.UsualWait);
         Option<string[]> ignore = new("--ignore")
         {
             HelpName = "code,...",
@@ -25,8 +25,8 @@ internal static class DoctorCommand
         common.SetAction(command, async (parsed, session) =>
         {
             Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
-            using Consultation consultation = new(session, ReadWait(parsed.GetValue(wait)!));
-            Observations seen = await consultation.ObserveAsync().ConfigureAwait(false);
+            using DoctorClient doctor = new(session, ReadWait(parsed.GetValue(wait)!));
+            Observations seen = await doctor.ObserveAsync().ConfigureAwait(false);
             DoctorReport report = new(seen, [.. Diagnosis.Of(seen).Where(found => !ignored.Contains(found.Check))]);
             report.Write(session.Data);
             return report.Exit;
@@ -43,9 +43,7 @@ internal static class DoctorCommand
         };
 
     public static TimeSpan ReadWait(string text) =>
-        GoDuration.Parse(text) is { } wait
-        && wait >= DoctorQuestions.ShortestWait
-        && wait <= DoctorQuestions.LongestWait
+        GoDuration.Parse(text) is { } wait && wait >= DoctorRpc.ShortestWait && wait <= DoctorRpc.LongestWait
             ? wait
             : throw new CommandException(
                 ExitCode.Usage,

@@ -6,7 +6,7 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Doctor;
 
 /// <summary>The doctor's result for people, for scripts, and as an exit code.</summary>
-/// <param name="Seen">What was judged.</param>
+/// <param name="Seen">What was checked.</param>
 /// <param name="Findings">The worst first, without those that the caller ignores.</param>
 internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Findings)
 {
@@ -78,7 +78,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
         if (Seen.Cluster is { } cluster)
         {
             data.Line($"cluster {cluster.ClusterId}, asked through {cluster.AskedMember}");
-            FactsTable.Write(data, new ClusterView(cluster));
+            ReportTable.Write(data, new ClusterView(cluster));
             data.Line("");
         }
 
@@ -120,7 +120,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
         json.WritePropertyName("facts");
         if (Seen.Cluster is { } cluster)
         {
-            JsonSerializer.Serialize(json, cluster, FactsJson.Default.ClusterFacts);
+            JsonSerializer.Serialize(json, cluster, ReportJson.Default.ClusterReport);
         }
         else
         {

@@ -11,7 +11,7 @@ internal static class LimitRules
 
     public static IEnumerable<Finding> Of(Examined one)
     {
-        ProcessFacts process = one.Facts.Process;
+        ProcessReport process = one.Facts.Process;
         long memory = process.MemoryLimitBytes;
         if (
             memory > 0

@@ -19,7 +19,7 @@ internal static class LinkRules
     }
 
     /// <summary>The median of what the other members' clocks are behind this one's; null: none was measured.</summary>
-    public static double? ClockAhead(MemberFacts facts) =>
+    public static double? ClockAhead(MemberReport facts) =>
         Median(facts.Links.Select(link => -link.ClockOffsetMilliseconds).OfType<double>());
 
     private static Finding? OfPair(ExaminedMember one, ExaminedMember other)
@@ -68,7 +68,7 @@ internal static class LinkRules
     /// <summary>One wrong clock differs from all others, and each right one only from that one.</summary>
     private static Finding? Clock(Examined one)
     {
-        LinkFacts[] measured = [.. one.Facts.Links.Where(link => link.ClockOffsetMilliseconds is not null)];
+        LinkReport[] measured = [.. one.Facts.Links.Where(link => link.ClockOffsetMilliseconds is not null)];
         double[] far =
         [
             .. measured
@@ -90,7 +90,7 @@ internal static class LinkRules
         values.OrderBy(Math.Abs).ToArray() is { Length: > 0 } sorted ? sorted[(sorted.Length - 1) / 2] : null;
 
     /// <summary>What one examined member says of another member.</summary>
-    private sealed record Side(ExaminedMember From, ExaminedMember To, LinkFacts Link)
+    private sealed record Side(ExaminedMember From, ExaminedMember To, LinkReport Link)
     {
         public static IEnumerable<Side> Of(ExaminedMember from, ExaminedMember to) =>
             from.Facts?.Links.Where(link => link.To == to.Id).Select(link => new Side(from, to, link)).Take(1) ?? [];

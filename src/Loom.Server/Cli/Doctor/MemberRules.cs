@@ -60,7 +60,7 @@ internal static class MemberRules
 
     private static IEnumerable<Finding> Own(Examined one, ClusterView cluster)
     {
-        StatusFacts status = one.Facts.Status;
+        StatusReport status = one.Facts.Status;
         if (status.Failure is { } failure)
         {
             yield return Checks.MemberFailed.Critical($"{one.Name} has failed: {Words.Sentence(failure)}", one.Name);

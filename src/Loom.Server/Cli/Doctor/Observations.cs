@@ -5,14 +5,14 @@ namespace Loom.Server.Cli.Doctor;
 /// <summary>All that the doctor has learned. The rules read nothing else: no clock, no file, no network.</summary>
 /// <param name="Endpoints">Each address that was asked, in the order given.</param>
 /// <param name="Cluster">Null: no endpoint could gather facts.</param>
-internal sealed record Observations(IReadOnlyList<EndpointFacts> Endpoints, ClusterFacts? Cluster);
+internal sealed record Observations(IReadOnlyList<EndpointReport> Endpoints, ClusterReport? Cluster);
 
 /// <summary>What an address of <c>--endpoints</c> did.</summary>
 /// <param name="Address">As it was given.</param>
 /// <param name="State">How far the doctor came.</param>
 /// <param name="ClusterId">In hexadecimal; null: it named none.</param>
 /// <param name="Problem">What it or the connection said; null: nothing.</param>
-internal sealed record EndpointFacts(
+internal sealed record EndpointReport(
     string Address,
     EndpointState State,
     string? ClusterId = null,

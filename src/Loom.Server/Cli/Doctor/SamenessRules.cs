@@ -12,7 +12,7 @@ internal static class SamenessRules
         (nameof(LoomOptions.ElectionTimeout), "--election-timeout"),
         (nameof(LoomOptions.QuotaBytes), "--quota-backend-bytes"),
         (nameof(LoomOptions.MaxTransactionOperations), "--max-txn-ops"),
-        (nameof(LoomOptions.AutopilotPatience), "--autopilot-patience"),
+        (nameof(LoomOptions.AutopilotFailoverDelay), "--autopilot-patience"),
         (nameof(LoomOptions.PreferredDatacenters), "--preferred-datacenters"),
         (nameof(LoomOptions.AutoCompactionPeriod), "--auto-compaction-retention"),
         (nameof(LoomOptions.AutoCompactionRevisions), "--auto-compaction-retention"),

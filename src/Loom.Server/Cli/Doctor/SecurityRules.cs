@@ -7,12 +7,12 @@ namespace Loom.Server.Cli.Doctor;
 internal static class SecurityRules
 {
     public static IEnumerable<Finding> Of(Examined one) =>
-        CertificatesOf(one.Member).Select(certificate => Judge(one, certificate)).OfType<Finding>().Concat(Ports(one));
+        CertificatesOf(one.Member).Select(certificate => Check(one, certificate)).OfType<Finding>().Concat(Ports(one));
 
-    public static IEnumerable<CertificateFacts> CertificatesOf(ExaminedMember member) =>
+    public static IEnumerable<CertificateReport> CertificatesOf(ExaminedMember member) =>
         [.. member.Facts?.Certificates ?? [], .. member.Port?.Certificates ?? []];
 
-    private static Finding? Judge(Examined one, CertificateFacts certificate)
+    private static Finding? Check(Examined one, CertificateReport certificate)
     {
         if (certificate.Problem is { } problem)
         {

@@ -45,7 +45,7 @@ internal static class SpaceRules
 
     private static Finding? Space(Examined one)
     {
-        StatusFacts status = one.Facts.Status;
+        StatusReport status = one.Facts.Status;
         if (status.Pause is { } pause)
         {
             return Checks.DiskFull.Critical($"{one.Name} waits for space: {Words.Sentence(pause)}", one.Name);
@@ -124,9 +124,9 @@ internal static class SpaceRules
             )
             : null;
 
-    private static bool Compacts(MemberFacts member) =>
+    private static bool Compacts(MemberReport member) =>
         member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionPeriod), "0") != "0"
         || member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionRevisions), "0") != "0";
 
-    private static double Share(StatusFacts status) => (double)status.SizeInUseBytes / status.QuotaBytes;
+    private static double Share(StatusReport status) => (double)status.SizeInUseBytes / status.QuotaBytes;
 }

@@ -24,7 +24,7 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
     private ulong? cluster;
 
     /// <summary>How long it looks for another member.</summary>
-    public TimeSpan Patience { get; init; } = Failover.Patience;
+    public TimeSpan RetryFor { get; init; } = Failover.DefaultRetryFor;
 
     /// <summary>Hears of each stream that begins or breaks.</summary>
     public Action<string> Note { get; init; } = static _ => { };
@@ -40,7 +40,7 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
         while (true)
         {
             stream ??= await members
-                .RunAsync(OpenAsync, members.Timeout, Patience, cancellationToken)
+                .RunAsync(OpenAsync, members.Timeout, RetryFor, cancellationToken)
                 .ConfigureAwait(false);
             try
             {

@@ -13,7 +13,7 @@ namespace Loom.Server.Cli.Following;
 internal sealed class Failover(NodeClient client) : IDisposable
 {
     /// <summary>How long a command looks for a member after it lost its own, unless the user says otherwise.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan DefaultRetryFor = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan QuickConnect = TimeSpan.FromSeconds(2);
@@ -31,22 +31,22 @@ internal sealed class Failover(NodeClient client) : IDisposable
 
     public Task<T> CallAsync<T>(
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,
-        TimeSpan patience,
+        TimeSpan retryFor,
         CancellationToken cancellationToken
-    ) => RunAsync((invoker, options) => call(invoker, options).ResponseAsync, Timeout, patience, cancellationToken);
+    ) => RunAsync((invoker, options) => call(invoker, options).ResponseAsync, Timeout, retryFor, cancellationToken);
 
     /// <param name="attempt">One try.</param>
     /// <param name="eachTry">The deadline in its options.</param>
-    /// <param name="patience">
-    /// No round begins after this time. Before the first answer it is <see cref="Timeout"/>, or one round if no endpoint
+    /// <param name="retryFor">
+    /// No round begins after this time. Before the first response it is <see cref="Timeout"/>, or one round if no endpoint
     /// can be reached: a wrong address shall be reported at once.
     /// </param>
     /// <param name="cancellationToken">Ends it.</param>
-    /// <exception cref="CommandException">The cluster refused the call, or the patience is over.</exception>
+    /// <exception cref="CommandException">The cluster refused the call, or the timeout is over.</exception>
     public async Task<T> RunAsync<T>(
         Func<CallInvoker, CallOptions, Task<T>> attempt,
         TimeSpan eachTry,
-        TimeSpan patience,
+        TimeSpan retryFor,
         CancellationToken cancellationToken
     )
     {
@@ -73,7 +73,7 @@ internal sealed class Failover(NodeClient client) : IDisposable
             }
 
             TimeSpan limit =
-                wasAnswered ? patience
+                wasAnswered ? retryFor
                 : worst!.ExitCode == ExitCode.Unreachable ? TimeSpan.Zero
                 : Timeout;
             if (Since(began) >= limit)
@@ -96,17 +96,17 @@ internal sealed class Failover(NodeClient client) : IDisposable
     /// <exception cref="CommandException">Another member would say the same.</exception>
     public CommandException Leave(Exception exception)
     {
-        RpcException? fault = exception as RpcException;
+        RpcException? error = exception as RpcException;
         CommandException failure =
-            exception as CommandException ?? RpcFailure.Translate(fault!, write: false, Endpoint);
-        if (fault?.StatusCode == StatusCode.Unauthenticated)
+            exception as CommandException ?? RpcFailure.Translate(error!, write: false, Endpoint);
+        if (error?.StatusCode == StatusCode.Unauthenticated)
         {
             client.ForgetToken();
         }
         else if (
             failure.ExitCode is not (ExitCode.Unreachable or ExitCode.NoQuorum)
             && failure.Code != "LOOM1008"
-            && fault?.StatusCode is not (StatusCode.Cancelled or StatusCode.Internal or StatusCode.Aborted)
+            && error?.StatusCode is not (StatusCode.Cancelled or StatusCode.Internal or StatusCode.Aborted)
         )
         {
             throw failure;
@@ -153,8 +153,8 @@ internal sealed class Failover(NodeClient client) : IDisposable
         channel ??= NodeClient.Open(Endpoint, client.Tls, hurries ? QuickConnect : limit, pings: true);
         CallOptions Options() => new(deadline: DateTime.UtcNow + limit, cancellationToken: cancellationToken);
         CallInvoker invoker = await client.InvokerAsync(channel, Endpoint, Options()).ConfigureAwait(false);
-        T answer = await attempt(invoker, Options()).ConfigureAwait(false);
+        T response = await attempt(invoker, Options()).ConfigureAwait(false);
         wasAnswered = true;
-        return answer;
+        return response;
     }
 }

@@ -18,7 +18,7 @@ internal sealed class WatchCommand
     private readonly Option<long?> revision = new("--rev") { Description = "begin with the changes of this revision" };
     private readonly Option<bool> previous = new("--prev-kv") { Description = "show the value before each change" };
     private readonly Option<long?> count = new("--count") { Description = "end after this many events" };
-    private readonly Option<string?> patience = new("--reconnect-for")
+    private readonly Option<string?> retryFor = new("--reconnect-for")
     {
         HelpName = "duration",
         Description = "how long to look for another member when the watch breaks [5m]",
@@ -30,7 +30,7 @@ internal sealed class WatchCommand
         Command command = new("watch", "Show each change of a key or a range, or run a command for it");
         watch.range.AddTo(command);
         watch.trailing.AddTo(command);
-        foreach (Option option in (Option[])[watch.revision, watch.previous, watch.count, watch.patience])
+        foreach (Option option in (Option[])[watch.revision, watch.previous, watch.count, watch.retryFor])
         {
             command.Options.Add(option);
         }
@@ -54,7 +54,7 @@ internal sealed class WatchCommand
         using Failover members = new(session.Client);
         using EventFeed feed = new(members, request)
         {
-            Patience = OptionValues.Duration(parsed, patience) ?? Failover.Patience,
+            RetryFor = OptionValues.Duration(parsed, retryFor) ?? Failover.DefaultRetryFor,
             Note = session.Note,
         };
 

@@ -3,7 +3,7 @@ using Loom.Raft;
 
 namespace Loom.Server.Cli.Health;
 
-/// <summary>What may be lost from here on, by the answers of all members that <c>loom status</c> asked.</summary>
+/// <summary>What may be lost from here on, by the responses of all members that <c>loom status</c> asked.</summary>
 internal static class LossSentence
 {
     /// <param name="members">All members of the configuration.</param>

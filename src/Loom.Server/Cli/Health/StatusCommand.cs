@@ -56,7 +56,7 @@ internal static class StatusCommand
         }
     }
 
-    /// <summary>The member's own answer; null: there is none.</summary>
+    /// <summary>The member's own response; null: there is none.</summary>
     internal static async Task<ClusterStatusResponse?> OwnAsync(
         ClusterMember member,
         ClusterStatusResponse first,

@@ -53,13 +53,13 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
     public static async Task<StatusSurvey> TakeAsync(CommandSession session)
     {
         ClusterStatusResponse first = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
-        StatusRow[] rows = await AskAllAsync(first, [new(new() { Id = first.MemberId }, first)], session)
+        StatusRow[] rows = await CallAllAsync(first, [new(new() { Id = first.MemberId }, first)], session)
             .ConfigureAwait(false);
         ClusterStatusResponse newest = NewestOf(rows, first);
         if (newest != first)
         {
             // The first one may be cut off: then it does not know who votes now, and who is missing.
-            rows = await AskAllAsync(newest, rows, session).ConfigureAwait(false);
+            rows = await CallAllAsync(newest, rows, session).ConfigureAwait(false);
         }
 
         StatusSurvey survey = new(newest, rows, newest.CommitIndex);
@@ -93,10 +93,10 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
     public bool IsHeard(StatusRow row) => row.Own is not null || Responses.Any(own => Hears(own, row.Member));
 
     private static bool Hears(ClusterStatusResponse own, ClusterMember member) =>
-        own.Members.Any(m => m.Id == member.Id && m is { Connected: true, Suspicion: < DoctorQuestions.Suspected });
+        own.Members.Any(m => m.Id == member.Id && m is { Connected: true, Suspicion: < DoctorRpc.Suspected });
 
     /// <summary>A row for each member that one of them tells of. Where one was asked already, it is not asked again.</summary>
-    private static Task<StatusRow[]> AskAllAsync(
+    private static Task<StatusRow[]> CallAllAsync(
         ClusterStatusResponse told,
         StatusRow[] asked,
         CommandSession session

@@ -7,10 +7,10 @@ internal static class UpgradeLine
 {
     /// <summary>An upgrade that is not finished: who is left, and what the cluster speaks until then. Null: there is none.</summary>
     /// <param name="newest">The view of the newest leader, or of a member that follows it.</param>
-    /// <param name="answers">What each member says that answers.</param>
-    public static string? Of(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> answers)
+    /// <param name="responses">What each member says that answers.</param>
+    public static string? Of(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> responses)
     {
-        int[] versions = [.. newest.Members.Select(member => VersionOf(member, answers))];
+        int[] versions = [.. newest.Members.Select(member => VersionOf(member, responses))];
         string[] old =
         [
             .. newest
@@ -27,9 +27,9 @@ internal static class UpgradeLine
     /// The newest version that a member speaks with one of those that answer, itself included. 0: none of them says. A
     /// member of an older version says nothing of versions.
     /// </summary>
-    public static int VersionOf(ClusterMember member, IEnumerable<ClusterStatusResponse> answers) =>
-        answers
-            .SelectMany(answer => answer.Members)
+    public static int VersionOf(ClusterMember member, IEnumerable<ClusterStatusResponse> responses) =>
+        responses
+            .SelectMany(response => response.Members)
             .Where(seen => seen.Id == member.Id)
             .Select(seen => seen.ProtocolVersion)
             .DefaultIfEmpty()

@@ -153,13 +153,13 @@ internal static class JobCommands
                     .ConfigureAwait(false);
                 return ExitCode.Ok;
             }
-            catch (ArgumentException fault) when (fault.ParamName == "id")
+            catch (ArgumentException exception) when (exception.ParamName == "id")
             {
                 throw new CommandException(ExitCode.Usage, "this is not a job's id", "loom jobs list shows the ids");
             }
-            catch (LoomException fault)
+            catch (LoomException exception)
             {
-                throw new CommandException(ExitCode.Failure, fault.Message);
+                throw new CommandException(ExitCode.Failure, exception.Message);
             }
         });
         return command;
@@ -209,9 +209,9 @@ internal static class JobCommands
                 Grpc.Core.CallOptions call
             ) => new Wire.KV.KVClient(invoker).TxnAsync(request, call);
 
-            Task<Wire.TxnResponse> answer = transaction.IsReadOnly
+            Task<Wire.TxnResponse> response = transaction.IsReadOnly
                 ? session.Client.ReadAsync(Call)
                 : session.Client.WriteAsync(Call);
-            return ClientTranslation.Result(await answer.ConfigureAwait(false));
+            return ClientTranslation.Result(await response.ConfigureAwait(false));
         };
 }

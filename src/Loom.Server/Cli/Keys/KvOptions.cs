@@ -120,7 +120,7 @@ internal static class KvOptions
             Description = "the value; without it, or with -, standard input",
         };
         public readonly Option<string?> Lease = new("--lease") { Description = "lease to attach, in hexadecimal" };
-        public readonly Option<bool> PreviousPair = new("--prev-kv") { Description = "show the previous value" };
+        public readonly Option<bool> PreviousValue = new("--prev-kv") { Description = "show the previous value" };
         public readonly Option<bool> IgnoreValue = new("--ignore-value") { Description = "keep the value" };
         public readonly Option<bool> IgnoreLease = new("--ignore-lease") { Description = "keep the lease" };
 
@@ -128,7 +128,7 @@ internal static class KvOptions
         {
             command.Arguments.Add(Key);
             command.Arguments.Add(Value);
-            foreach (Option option in (Option[])[Lease, PreviousPair, IgnoreValue, IgnoreLease])
+            foreach (Option option in (Option[])[Lease, PreviousValue, IgnoreValue, IgnoreLease])
             {
                 command.Options.Add(option);
             }
@@ -158,7 +158,7 @@ internal static class KvOptions
                 Key = Bytes(parsed.GetValue(Key)!),
                 Value = bytes,
                 Lease = LeaseOf(parsed.GetValue(Lease)),
-                PrevKv = parsed.GetValue(PreviousPair),
+                PrevKv = parsed.GetValue(PreviousValue),
                 IgnoreValue = ignoreValue,
                 IgnoreLease = parsed.GetValue(IgnoreLease),
             };
@@ -191,13 +191,13 @@ internal static class KvOptions
         };
         public readonly Option<bool> Prefix = new("--prefix") { Description = "all keys that begin with KEY" };
         public readonly Option<bool> FromKey = new("--from-key") { Description = "all keys from KEY on" };
-        public readonly Option<bool> PreviousPairs = new("--prev-kv") { Description = "show what was deleted" };
+        public readonly Option<bool> PreviousValues = new("--prev-kv") { Description = "show what was deleted" };
 
         public void AddTo(Command command)
         {
             command.Arguments.Add(Key);
             command.Arguments.Add(End);
-            foreach (Option option in (Option[])[Prefix, FromKey, PreviousPairs])
+            foreach (Option option in (Option[])[Prefix, FromKey, PreviousValues])
             {
                 command.Options.Add(option);
             }
@@ -215,7 +215,7 @@ internal static class KvOptions
             {
                 Key = key,
                 RangeEnd = end,
-                PrevKv = parsed.GetValue(PreviousPairs),
+                PrevKv = parsed.GetValue(PreviousValues),
             };
         }
     }

@@ -45,13 +45,13 @@ internal sealed class LeaseKeeper(Failover members, long id)
 
     /// <summary>Renews it once.</summary>
     /// <exception cref="CommandException">It has ended, or no member renewed it in time.</exception>
-    public async Task RenewAsync(TimeSpan patience, CancellationToken cancellationToken)
+    public async Task RenewAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
         // A member that hangs must leave time to ask the others.
         TimeSpan eachTry =
             seconds == 0 ? members.Timeout : Shorter(Interval > ShortestTry ? Interval : ShortestTry, members.Timeout);
         (long sent, long granted) = await members
-            .RunAsync(TryAsync, eachTry, patience, cancellationToken)
+            .RunAsync(TryAsync, eachTry, timeout, cancellationToken)
             .ConfigureAwait(false);
         Volatile.Write(ref seconds, granted > 0 ? granted : throw NotFound(id));
         Volatile.Write(ref confirmedAt, sent);
@@ -64,7 +64,7 @@ internal sealed class LeaseKeeper(Failover members, long id)
         {
             TimeSpan pause = Interval - Age;
             await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-            await RenewAsync(TimeToLive + Failover.Patience, cancellationToken).ConfigureAwait(false);
+            await RenewAsync(TimeToLive + Failover.DefaultRetryFor, cancellationToken).ConfigureAwait(false);
             renewed();
         }
     }

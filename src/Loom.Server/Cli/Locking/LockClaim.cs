@@ -18,7 +18,7 @@ internal sealed class LockClaim(Failover members, string name)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Drawn here, so that a grant whose answer was lost can be repeated and revoked.</summary>
+    /// <summary>Drawn here, so that a grant whose response was lost can be repeated and revoked.</summary>
     public long LeaseId { get; } = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
 
     public string KeyText => string.Create(CultureInfo.InvariantCulture, $"{name}/{LeaseId:x}");
@@ -89,7 +89,7 @@ internal sealed class LockClaim(Failover members, string name)
             Limit = 1,
             KeysOnly = true,
         };
-        TxnResponse answer = await TransactAsync(
+        TxnResponse response = await TransactAsync(
                 new TxnRequest
                 {
                     Compare = { CreatedAt(Revision) },
@@ -98,14 +98,14 @@ internal sealed class LockClaim(Failover members, string name)
                 cancellationToken
             )
             .ConfigureAwait(false);
-        SeenAt = answer.Succeeded
-            ? answer.Header.Revision
+        SeenAt = response.Succeeded
+            ? response.Header.Revision
             : throw new CommandException(
                 ExitCode.LockLost,
                 $"the place in the queue of the lock {name} is lost: its key was deleted, or its lease has ended",
                 "no command was run; run loom lock again"
             );
-        return answer.Responses[0].ResponseRange.Kvs.FirstOrDefault()?.Key;
+        return response.Responses[0].ResponseRange.Kvs.FirstOrDefault()?.Key;
     }
 
     /// <summary>Returns when a key is deleted after <see cref="SeenAt"/>, or when a compaction hides whether it was.</summary>
@@ -175,7 +175,7 @@ internal sealed class LockClaim(Failover members, string name)
     private Task<TxnResponse> TransactAsync(TxnRequest request, CancellationToken cancellationToken) =>
         members.CallAsync(
             (CallInvoker invoker, CallOptions call) => new KV.KVClient(invoker).TxnAsync(request, call),
-            Failover.Patience,
+            Failover.DefaultRetryFor,
             cancellationToken
         );
 }

@@ -35,7 +35,7 @@ internal static class LockCommand
         common.SetAction(command, async (parsed, session) =>
         {
             (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 1, "loom lock NAME -- COMMAND");
-            TimeSpan? patience = OptionValues.Duration(parsed, wait);
+            TimeSpan? timeout = OptionValues.Duration(parsed, wait);
             if (own[0].Length == 0)
             {
                 throw new CommandException(
@@ -45,15 +45,14 @@ internal static class LockCommand
                 );
             }
 
-            if (patience is not null && parsed.GetValue(noWait))
+            if (timeout is not null && parsed.GetValue(noWait))
             {
                 throw new CommandException(ExitCode.Usage, "--wait and --no-wait exclude each other", "leave one out");
             }
 
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
             using LockRun run = new(session, own[0], program);
-            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : patience)
-                .ConfigureAwait(false);
+            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : timeout).ConfigureAwait(false);
         });
         return command;
     }

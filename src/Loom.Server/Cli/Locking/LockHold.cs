@@ -19,7 +19,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
     private const double KillAt = 0.85;
 
     // Timers stand still while the machine is suspended, so the clock is read this often.
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     /// <summary>Why the lock cannot be counted on; null: it is held.</summary>
@@ -42,7 +42,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
                 return loss;
             }
 
-            await Task.WhenAny(work, keyGone, Task.Delay(Look)).ConfigureAwait(false);
+            await Task.WhenAny(work, keyGone, Task.Delay(PollInterval)).ConfigureAwait(false);
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
 
         while (HasTime() && family.Lives)
         {
-            await Task.Delay(Look).ConfigureAwait(false);
+            await Task.Delay(PollInterval).ConfigureAwait(false);
         }
 
         // Again and again, because a process may start another one just before it is killed.
@@ -73,7 +73,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
                 return true;
             }
 
-            await Task.Delay(Look / 5).ConfigureAwait(false);
+            await Task.Delay(PollInterval / 5).ConfigureAwait(false);
         }
 
         return !family.Lives;

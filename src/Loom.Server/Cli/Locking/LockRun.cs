@@ -34,9 +34,9 @@ internal sealed class LockRun : IDisposable
     }
 
     /// <param name="seconds">The lease's time to live.</param>
-    /// <param name="patience">How long to wait for earlier holders; null: without a limit.</param>
+    /// <param name="timeout">How long to wait for earlier holders; null: without a limit.</param>
     /// <returns>The exit code.</returns>
-    public async Task<int> RunAsync(long seconds, TimeSpan? patience)
+    public async Task<int> RunAsync(long seconds, TimeSpan? timeout)
     {
         try
         {
@@ -44,7 +44,7 @@ internal sealed class LockRun : IDisposable
             using Failover renewing = members.Fork();
             try
             {
-                return await RunAsync(new LeaseKeeper(renewing, claim.LeaseId), patience).ConfigureAwait(false);
+                return await RunAsync(new LeaseKeeper(renewing, claim.LeaseId), timeout).ConfigureAwait(false);
             }
             finally
             {
@@ -69,7 +69,7 @@ internal sealed class LockRun : IDisposable
         over.Dispose();
     }
 
-    private async Task<int> RunAsync(LeaseKeeper lease, TimeSpan? patience)
+    private async Task<int> RunAsync(LeaseKeeper lease, TimeSpan? timeout)
     {
         using ProcessFamily? family = program is null
             ? null
@@ -77,7 +77,7 @@ internal sealed class LockRun : IDisposable
         await lease.RenewAsync(members.Timeout, signals.Stop).ConfigureAwait(false);
         keeping = lease.KeepAsync(static () => { }, over.Token);
         await claim.EnterAsync(signals.Stop).ConfigureAwait(false);
-        await WaitForTurnAsync(lease, patience).ConfigureAwait(false);
+        await WaitForTurnAsync(lease, timeout).ConfigureAwait(false);
 
         long wonAt = claim.SeenAt;
         keyGone = claim.WaitForLossAsync(over.Token);
@@ -87,11 +87,11 @@ internal sealed class LockRun : IDisposable
             : await RunCommandAsync(hold, family, wonAt).ConfigureAwait(false);
     }
 
-    private async Task WaitForTurnAsync(LeaseKeeper lease, TimeSpan? patience)
+    private async Task WaitForTurnAsync(LeaseKeeper lease, TimeSpan? timeout)
     {
         using CancellationTokenSource waiting = CancellationTokenSource.CreateLinkedTokenSource(signals.Stop);
         ByteString? earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
-        if (earlier is not null && patience == TimeSpan.Zero)
+        if (earlier is not null && timeout == TimeSpan.Zero)
         {
             throw Busy($"the lock {name} has another holder");
         }
@@ -99,7 +99,7 @@ internal sealed class LockRun : IDisposable
         if (earlier is not null)
         {
             session.Note($"note: waiting for the lock {name}");
-            waiting.CancelAfter(patience ?? Timeout.InfiniteTimeSpan);
+            waiting.CancelAfter(timeout ?? Timeout.InfiniteTimeSpan);
         }
 
         try
@@ -117,7 +117,7 @@ internal sealed class LockRun : IDisposable
         }
         catch (OperationCanceledException) when (!signals.Stop.IsCancellationRequested)
         {
-            throw Busy($"the lock {name} was not free within {GoDuration.Write(patience.GetValueOrDefault())}");
+            throw Busy($"the lock {name} was not free within {GoDuration.Write(timeout.GetValueOrDefault())}");
         }
     }
 

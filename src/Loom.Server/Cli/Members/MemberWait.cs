@@ -108,10 +108,10 @@ internal sealed class MemberWait(CommandSession session, string name)
             return member;
         }
 
-        return Judge(member, own, isReplacing: named.Length > 1);
+        return Evaluate(member, own, isReplacing: named.Length > 1);
     }
 
-    private ClusterMember? Judge(ClusterMember member, ClusterStatusResponse? own, bool isReplacing)
+    private ClusterMember? Evaluate(ClusterMember member, ClusterStatusResponse? own, bool isReplacing)
     {
         if (own is { Failure.Length: > 0 })
         {

@@ -58,7 +58,7 @@ internal static class HistoryCommand
         while (true)
         {
             WatchCreateRequest request = new() { Key = key, StartRevision = changes.Compacted + 1 };
-            using EventFeed feed = new(members, request) { Patience = members.Timeout };
+            using EventFeed feed = new(members, request) { RetryFor = members.Timeout };
             try
             {
                 while (feed.Next <= until)

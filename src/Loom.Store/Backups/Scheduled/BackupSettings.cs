@@ -14,7 +14,7 @@ internal static class BackupSettings
         string.IsNullOrEmpty(options.BackupKeyFile) ? null : LoomBackupKeys.Load(options.BackupKeyFile);
 
     /// <summary>Every fault, as sentences that name the option and the fix.</summary>
-    public static IEnumerable<string> Faults(LoomOptions options)
+    public static IEnumerable<string> Errors(LoomOptions options)
     {
         bool hasFolder = !string.IsNullOrEmpty(options.BackupDirectory);
         if (!AreScheduled(options))
@@ -45,9 +45,9 @@ internal static class BackupSettings
             yield return $"{KeyFile} is inside the folder of the backups, so every reader of the folder could decrypt them: move the key file.";
         }
 
-        if (KeyFault(options) is { } fault)
+        if (KeyFault(options) is { } exception)
         {
-            yield return $"{KeyFile} cannot be used: {fault}";
+            yield return $"{KeyFile} cannot be used: {exception}";
         }
     }
 
@@ -58,13 +58,13 @@ internal static class BackupSettings
             _ = Keys(options);
             return null;
         }
-        catch (LoomException fault)
+        catch (LoomException exception)
         {
-            return fault.Text;
+            return exception.Text;
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            return $"{fault.Message} Check the path and the permissions, or make a key with: loom backup key FILE.";
+            return $"{exception.Message} Check the path and the permissions, or make a key with: loom backup key FILE.";
         }
     }
 

@@ -13,12 +13,12 @@ internal static class CronText
         {
             return CronExpression.Parse(cron, hasSeconds ? CronFormat.IncludeSeconds : CronFormat.Standard);
         }
-        catch (Exception fault) when (fault is FormatException or ArgumentException or MissingSeedException)
+        catch (Exception exception) when (exception is FormatException or ArgumentException or MissingSeedException)
         {
             throw new ArgumentException(
-                $"'{cron}' is not a cron expression: {fault.Message} Nothing was written. Write five fields, such as '30 2 * * *'.",
+                $"'{cron}' is not a cron expression: {exception.Message} Nothing was written. Write five fields, such as '30 2 * * *'.",
                 nameof(cron),
-                fault
+                exception
             );
         }
     }

@@ -53,7 +53,7 @@ internal sealed class OwnBackups(LoomOptions options, ulong cluster, ILogger log
         {
             return BackupFile.BeginsAsBackup(file.FullName, out _);
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return false;
         }
@@ -78,13 +78,13 @@ internal sealed class OwnBackups(LoomOptions options, ulong cluster, ILogger log
             delete(path);
             return true;
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             log.LogWarning(
                 BackupEvents.BackupNotDeleted,
                 "The old file {Path} cannot be deleted: {Reason} This member tries again at its next backup. Check the permissions of the folder.",
                 path,
-                fault.Message
+                exception.Message
             );
             return false;
         }

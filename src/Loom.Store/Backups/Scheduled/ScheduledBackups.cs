@@ -17,9 +17,9 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private static readonly TimeSpan ShortStep = TimeSpan.FromMilliseconds(250);
 
     // Longer than an election, or than members take that are started together.
-    private static readonly TimeSpan QuorumPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan QuorumTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan HangsAfter = TimeSpan.FromHours(1);
-    private static readonly TimeSpan ClosePatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
 
     private readonly StoreReplica replica;
     private readonly LoomOptions options;
@@ -56,7 +56,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await closing.CancelAsync().ConfigureAwait(false);
-        await running.WaitAsync(ClosePatience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         closing.Dispose();
         meter.Dispose();
     }
@@ -110,16 +110,16 @@ internal sealed class ScheduledBackups : IAsyncDisposable
                 last = await TakeAsync(own, stop).ConfigureAwait(false);
                 (inRow, failure) = (0, null);
             }
-            catch (Exception fault) when (!stop.IsCancellationRequested)
+            catch (Exception exception) when (!stop.IsCancellationRequested)
             {
-                failure = $"The last scheduled backup into {options.BackupDirectory} failed. {fault.Message}";
+                failure = $"The last scheduled backup into {options.BackupDirectory} failed. {exception.Message}";
                 TimeSpan pause = times.PauseAfter(++inRow, time.GetUtcNow());
                 log.LogError(
                     BackupEvents.BackupFailed,
                     "The scheduled backup into {Directory} failed. The older backups stay, and this member tries again in {Seconds} s. {Reason}",
                     options.BackupDirectory,
                     Math.Ceiling(pause.TotalSeconds),
-                    fault.Message
+                    exception.Message
                 );
                 _ = Interlocked.Increment(ref failures);
                 await Task.Delay(pause, time, stop).ConfigureAwait(false);
@@ -193,7 +193,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     private async Task<DateTimeOffset> CatchUpAsync(CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
-        TimeSpan patience = new[] { QuorumPatience, times.After(now) - now }.Min();
+        TimeSpan timeout = new[] { QuorumTimeout, times.After(now) - now }.Min();
         long since = time.GetTimestamp();
         while (true)
         {
@@ -203,11 +203,11 @@ internal sealed class ScheduledBackups : IAsyncDisposable
                 await replica.WaitAsync(ReadConsistency.Linearizable, stop).ConfigureAwait(false);
                 return asked;
             }
-            catch (LoomException fault) when (time.GetElapsedTime(since) >= patience)
+            catch (LoomException exception) when (time.GetElapsedTime(since) >= timeout)
             {
                 throw new IOException(
-                    $"This member cannot confirm that it has the newest writes. To save what it has, run loom backup save. {fault.Message}",
-                    fault
+                    $"This member cannot confirm that it has the newest writes. To save what it has, run loom backup save. {exception.Message}",
+                    exception
                 );
             }
             catch (LoomException)

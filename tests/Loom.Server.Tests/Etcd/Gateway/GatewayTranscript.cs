@@ -29,13 +29,13 @@ internal static partial class GatewayTranscript
                 .Append(' ')
                 .Append(request.Body?.ReplaceLineEndings("\\n"))
                 .Append('\n');
-            text.Append(await AnswerAsync(http, request)).Append("\n\n");
+            text.Append(await RespondAsync(http, request)).Append("\n\n");
         }
 
         return text.ToString();
     }
 
-    private static async Task<string> AnswerAsync(HttpClient http, GatewayRequest request)
+    private static async Task<string> RespondAsync(HttpClient http, GatewayRequest request)
     {
         using HttpRequestMessage message = new(new HttpMethod(request.Method), request.Path);
         if (request.Body is not null)

@@ -5,7 +5,7 @@ namespace Loom.Server.Tests.Etcd.Gateway;
 
 /// <summary>
 /// Goal: the gateway answers as etcd's, byte for byte. Method: the requests of <see cref="GatewayScript"/> on a new,
-/// empty store; etcd's answers are recorded in Transcripts/gateway.txt, and where etcd is installed and there is time
+/// empty store; etcd's responses are recorded in Transcripts/gateway.txt, and where etcd is installed and there is time
 /// the record itself is checked against it. LOOM_RECORD=DIRECTORY writes a new one.
 /// </summary>
 [TestFixture]

@@ -12,7 +12,7 @@ namespace Loom.Server.Tests.Etcd.Gateway;
 [TestFixture]
 internal sealed class JsonBodyTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private static readonly string[] Values =
     [
@@ -104,7 +104,7 @@ internal sealed class JsonBodyTests
         Pipe pipe = new();
         JsonBody body = new(
             pipe.Reader,
-            new RequestRoom(1000, 400, new ByteRoom(long.MaxValue)),
+            new RequestBudget(1000, 400, new MemoryBudget(long.MaxValue)),
             TimeSpan.FromMilliseconds(50)
         );
         await pipe.Writer.WriteAsync("{\"a\":"u8.ToArray());
@@ -120,7 +120,7 @@ internal sealed class JsonBodyTests
         Pipe pipe = new();
         JsonBody body = new(
             pipe.Reader,
-            new RequestRoom(1000, 400, new ByteRoom(long.MaxValue)),
+            new RequestBudget(1000, 400, new MemoryBudget(long.MaxValue)),
             TimeSpan.FromMilliseconds(50)
         );
         await pipe.Writer.WriteAsync("{}"u8.ToArray());
@@ -138,7 +138,7 @@ internal sealed class JsonBodyTests
         Pipe pipe = new();
         JsonBody body = new(
             pipe.Reader,
-            new RequestRoom(1000, 400, new ByteRoom(long.MaxValue)),
+            new RequestBudget(1000, 400, new MemoryBudget(long.MaxValue)),
             TimeSpan.FromMilliseconds(200)
         );
         Task<ReadOnlyMemory<byte>?> reading = body.ReadAsync(CancellationToken.None).AsTask();
@@ -178,16 +178,16 @@ internal sealed class JsonBodyTests
     [Test]
     public async Task All_large_values_at_a_time_have_a_bound_and_small_ones_always_pass()
     {
-        RequestRoom room = new(1 << 20, 1, new ByteRoom(4 * ((1 << 20) + ByteRoom.FreeBytes)));
+        RequestBudget budget = new(1 << 20, 1, new MemoryBudget(4 * ((1 << 20) + MemoryBudget.FreeBytes)));
         byte[] large = Encoding.UTF8.GetBytes("\"" + new string('x', (1 << 20) - 2) + "\"");
         List<JsonBody> held = new();
         for (int i = 0; i < 4; i++)
         {
-            held.Add(BodyOf(room, large));
+            held.Add(BodyOf(budget, large));
             Assert.That(await held[i].ReadAsync(CancellationToken.None), Is.Not.Null);
         }
 
-        JsonBody late = BodyOf(room, large);
+        JsonBody late = BodyOf(budget, large);
         JsonBodyException exception = (
             await Assert.ThrowsAsync<JsonBodyException>(async () => await late.ReadAsync(CancellationToken.None))
         )!;
@@ -195,21 +195,25 @@ internal sealed class JsonBodyTests
             (exception.Code, exception.Message),
             Is.EqualTo((StatusCode.ResourceExhausted, "etcdserver: too many requests"))
         );
-        Assert.That(await BodyOf(room, "{}"u8.ToArray()).ReadAsync(CancellationToken.None), Is.Not.Null, "a small one");
+        Assert.That(
+            await BodyOf(budget, "{}"u8.ToArray()).ReadAsync(CancellationToken.None),
+            Is.Not.Null,
+            "a small one"
+        );
         foreach (JsonBody body in held.Append(late))
         {
             body.Release();
         }
 
         Assert.That(
-            await BodyOf(room, large).ReadAsync(CancellationToken.None),
+            await BodyOf(budget, large).ReadAsync(CancellationToken.None),
             Is.Not.Null,
             "when there is room again"
         );
     }
 
-    private static JsonBody BodyOf(RequestRoom room, byte[] bytes) =>
-        new(PipeReader.Create(new MemoryStream(bytes)), room, Patience);
+    private static JsonBody BodyOf(RequestBudget budget, byte[] bytes) =>
+        new(PipeReader.Create(new MemoryStream(bytes)), budget, Timeout);
 
     private static async Task<List<string>> ReadAllAsync(string text, int piece)
     {
@@ -224,7 +228,7 @@ internal sealed class JsonBodyTests
 
             await pipe.Writer.CompleteAsync();
         });
-        JsonBody body = new(pipe.Reader, new RequestRoom(1000, 400, new ByteRoom(long.MaxValue)), Patience);
+        JsonBody body = new(pipe.Reader, new RequestBudget(1000, 400, new MemoryBudget(long.MaxValue)), Timeout);
         List<string> values = new();
         try
         {

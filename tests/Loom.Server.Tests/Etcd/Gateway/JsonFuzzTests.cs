@@ -11,7 +11,7 @@ namespace Loom.Server.Tests.Etcd.Gateway;
 /// <summary>
 /// Goal: whatever a body holds, the gateway reads it or says what is wrong, and its scanner and .NET's parser are of
 /// one mind about what JSON is (what the one lets through, the other would meet). Method: valid requests with random
-/// damage, and texts put together from JSON's own tokens; each is judged by both.
+/// damage, and texts put together from JSON's own tokens; each is checked by both.
 /// </summary>
 [TestFixture]
 internal sealed class JsonFuzzTests
@@ -101,7 +101,7 @@ internal sealed class JsonFuzzTests
         await pipe.Writer.CompleteAsync();
         JsonBody body = new(
             pipe.Reader,
-            new RequestRoom(1 << 20, 1 << 20, new ByteRoom(long.MaxValue)),
+            new RequestBudget(1 << 20, 1 << 20, new MemoryBudget(long.MaxValue)),
             TimeSpan.FromSeconds(20)
         );
         byte[] first = [];
@@ -128,7 +128,7 @@ internal sealed class JsonFuzzTests
         {
             while (reader.Read())
             {
-                // Structure only, as the scanner: what a string means is judged when it is asked for.
+                // Structure only, as the scanner: what a string means is checked when it is asked for.
             }
 
             return true;

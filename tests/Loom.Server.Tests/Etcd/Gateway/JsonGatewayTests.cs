@@ -158,7 +158,7 @@ internal sealed class JsonGatewayTests
         await using TestNode node = await TestNode.StartAsync(settings =>
             settings with
             {
-                Limits = settings.Limits with { BodyPatience = TimeSpan.FromMilliseconds(200) },
+                Limits = settings.Limits with { BodyTimeout = TimeSpan.FromMilliseconds(200) },
             }
         );
         using TcpClient client = await OpenAsync(node, "Content-Length: 100\r\n", "/v3/kv/range");
@@ -207,7 +207,7 @@ internal sealed class JsonGatewayTests
     }
 
     /// <summary>
-    /// Who calls is judged by the services, by these headers; what belongs to the protocol cannot be set through the
+    /// Who calls is checked by the services, by these headers; what belongs to the protocol cannot be set through the
     /// prefix.
     /// </summary>
     [Test]

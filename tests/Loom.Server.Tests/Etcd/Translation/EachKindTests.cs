@@ -34,20 +34,20 @@ internal sealed class EachKindTests
     [Test]
     public void Answers_leave()
     {
-        OperationResult[] answers = [.. Kinds.Of(typeof(OperationResult)).Cast<OperationResult>()];
+        OperationResult[] responses = [.. Kinds.Of(typeof(OperationResult)).Cast<OperationResult>()];
         Wire.TxnRequest request = new();
-        request.Success.AddRange(answers.Select(_ => new Wire.RequestOp { RequestTxn = new Wire.TxnRequest() }));
+        request.Success.AddRange(responses.Select(_ => new Wire.RequestOp { RequestTxn = new Wire.TxnRequest() }));
         Wire.TxnResponse response = ResponseTranslation.Txn(
             request,
             new TransactionResult
             {
                 Revision = new Revision(1),
                 Succeeded = true,
-                Results = answers,
+                Results = responses,
             },
             new Wire.ResponseHeader()
         );
-        Assert.That(response.Responses.Select(answer => answer.ResponseCase), Is.Unique);
+        Assert.That(response.Responses.Select(result => result.ResponseCase), Is.Unique);
     }
 
     [Test]

@@ -33,7 +33,7 @@ internal sealed class EtcdErrorTests
     }
 
     /// <summary>
-    /// A definite code for a write that may have happened would be retried: whatever the cause, the answer is etcd's
+    /// A definite code for a write that may have happened would be retried: whatever the cause, the response is etcd's
     /// ambiguous one.
     /// </summary>
     [Test]

@@ -162,7 +162,7 @@ internal sealed class DistributedCacheTests
             clock.Advance(Hour / 2);
 
             // A read asks the clock after it has found the entry, and before it extends it.
-            clock.BeforeNextLook = newer is null ? () => Cache.Remove("a") : () => Cache.SetString("a", newer);
+            clock.BeforeNextTick = newer is null ? () => Cache.Remove("a") : () => Cache.SetString("a", newer);
             Assert.That(await Cache.GetStringAsync("a"), Is.EqualTo("old"));
 
             Assert.That(Cache.GetString("a"), Is.EqualTo(newer));

@@ -48,7 +48,7 @@ internal sealed class DistributedLockTests
         held.Dispose();
         held.Dispose();
 
-        await using IDistributedSynchronizationHandle? next = await waiter.WaitAsync(Wait.Patience);
+        await using IDistributedSynchronizationHandle? next = await waiter.WaitAsync(Wait.Timeout);
         Assert.That(next, Is.Not.Null);
         Assert.That(lost.IsCancellationRequested, Is.False, "a release is no loss");
         Assert.That(() => held.HandleLostToken, Throws.InstanceOf<ObjectDisposedException>());

@@ -29,9 +29,7 @@ internal sealed class ProviderTests
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Configuration.AddInMemoryCollection([new("Loom:DataDirectory", directory)]);
-        store = await LoomStore.OpenAsync(
-            new LoomOptions { DataDirectory = directory, RequestTimeout = Wait.Patience }
-        );
+        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory, RequestTimeout = Wait.Timeout });
         builder.Services.AddSingleton<ILoomStore>(store);
 
         // sample

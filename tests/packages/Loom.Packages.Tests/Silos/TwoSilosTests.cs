@@ -124,7 +124,7 @@ internal sealed class TwoSilosTests
     /// <summary>Calls fail while a silo or a leader is missing. Callers repeat them.</summary>
     private static async Task<T> CallAsync<T>(Func<Task<T>> call)
     {
-        long until = Environment.TickCount64 + (long)Wait.Patience.TotalMilliseconds;
+        long until = Environment.TickCount64 + (long)Wait.Timeout.TotalMilliseconds;
         while (true)
         {
             try
@@ -232,7 +232,7 @@ internal sealed class TwoSilosTests
                 Fleet.Configure(options, name, members, directory);
 
                 // The votes stay where the test has put them.
-                options.AutopilotPatience = TimeSpan.FromHours(1);
+                options.AutopilotFailoverDelay = TimeSpan.FromHours(1);
             });
     }
 }

@@ -6,12 +6,12 @@ internal sealed class SetClock : TimeProvider
     private long ticks = new DateTimeOffset(2031, 3, 4, 5, 6, 7, TimeSpan.Zero).UtcTicks;
 
     /// <summary>Runs once, when the time is next asked for: a way into the middle of a call.</summary>
-    public Action? BeforeNextLook { get; set; }
+    public Action? BeforeNextTick { get; set; }
 
     public override DateTimeOffset GetUtcNow()
     {
-        Action? action = BeforeNextLook;
-        BeforeNextLook = null;
+        Action? action = BeforeNextTick;
+        BeforeNextTick = null;
         action?.Invoke();
         return new(Interlocked.Read(ref ticks), TimeSpan.Zero);
     }

@@ -6,7 +6,7 @@ namespace Loom.Packages.Tests.Support;
 /// <summary>Waits for a condition, long enough for the slowest machine.</summary>
 internal static class Wait
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     public static Task UntilAsync(
         Func<bool> condition,
@@ -18,7 +18,7 @@ internal static class Wait
         [CallerArgumentExpression(nameof(condition))] string what = ""
     )
     {
-        long until = Environment.TickCount64 + (long)Patience.TotalMilliseconds;
+        long until = Environment.TickCount64 + (long)Timeout.TotalMilliseconds;
         while (!await condition())
         {
             Assert.That(Environment.TickCount64, Is.LessThan(until), what);

@@ -38,7 +38,7 @@ internal sealed class SessionTests
                 });
             }
         );
-        using HttpClient browser = new() { Timeout = Wait.Patience };
+        using HttpClient browser = new() { Timeout = Wait.Timeout };
         List<string> seen = [];
 
         foreach (int server in (int[])[0, 1, 2, 0])

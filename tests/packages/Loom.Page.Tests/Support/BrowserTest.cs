@@ -39,14 +39,14 @@ internal abstract class BrowserTest
         }
 
         faults.Clear();
-        Assertions.SetDefaultExpectTimeout((float)Wait.Patience.TotalMilliseconds);
+        Assertions.SetDefaultExpectTimeout((float)Wait.Timeout.TotalMilliseconds);
         context = await (await Shared.Value).Browser.NewContextAsync(
             new()
             {
                 ViewportSize = new() { Width = 1280, Height = 900 },
             }
         );
-        context.SetDefaultTimeout((float)Wait.Patience.TotalMilliseconds);
+        context.SetDefaultTimeout((float)Wait.Timeout.TotalMilliseconds);
         Tab = await context.NewPageAsync();
         Tab.PageError += (_, error) => faults.Enqueue(error);
         Tab.Console += (_, line) =>

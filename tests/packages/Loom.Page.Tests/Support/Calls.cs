@@ -6,7 +6,7 @@ namespace Loom.Page.Tests.Support;
 /// <summary>The requests of the page, made by a program. So a test sees what a member sends, not what is drawn.</summary>
 internal sealed class Calls(string page) : IDisposable
 {
-    private readonly HttpClient http = new() { Timeout = Wait.Patience };
+    private readonly HttpClient http = new() { Timeout = Wait.Timeout };
 
     /// <summary>Sent with every request. An empty value leaves the header out.</summary>
     public Dictionary<string, string> Headers { get; } = new() { ["x-loom-page"] = "1" };
@@ -16,7 +16,7 @@ internal sealed class Calls(string page) : IDisposable
     /// <summary>Null: the stream has ended.</summary>
     public static async Task<JsonNode?> NextAsync(StreamReader stream)
     {
-        while (await stream.ReadLineAsync().WaitAsync(Wait.Patience) is { } line)
+        while (await stream.ReadLineAsync().WaitAsync(Wait.Timeout) is { } line)
         {
             if (line.Length > 0)
             {

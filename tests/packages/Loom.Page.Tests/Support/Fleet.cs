@@ -19,7 +19,7 @@ internal sealed class Fleet : IAsyncDisposable
     private readonly Dictionary<string, string> urls = [];
     private InitialMember[] members = [];
 
-    public Action<LoomPageOptions> Page { get; init; } = _ => { };
+    public Action<LoomDashboardOptions> Page { get; init; } = _ => { };
 
     public string Prefix { get; init; } = "";
 

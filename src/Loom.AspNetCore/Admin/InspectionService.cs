@@ -1,0 +1,129 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd;
+using Loom.Raft;
+using Loom.Store;
+using Loom.Store.Inspection;
+
+namespace Loom.AspNetCore.Admin;
+
+/// <summary>
+/// loom.v1.Examination: gathers what the members say of themselves. Paths, settings and events are for root only.
+/// </summary>
+internal sealed class InspectionService(Callers callers) : Examination.ExaminationBase
+{
+    /// <summary>Older events are left out, and the response says how many.</summary>
+    private const int MaxEvents = 10_000;
+
+    public override async Task<GreetResponse> Greet(GreetRequest request, ServerCallContext context)
+    {
+        RaftNodeStatus raft = (await callers.RequireUserAsync(context).ConfigureAwait(false)).Status.Raft;
+        return new GreetResponse
+        {
+            ClusterId = raft.ClusterId,
+            MemberId = raft.MemberId.Value,
+            HasData = raft.AppliedIndex > 0 && raft.Role != NodeRole.Learner,
+            Problem = raft.Problem ?? "",
+        };
+    }
+
+    public override async Task<ExamineResponse> Examine(ExamineRequest request, ServerCallContext context)
+    {
+        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ClusterReport facts = await GatherAsync(
+                store,
+                DoctorRpc.Wait(request.WaitMilliseconds),
+                context.CancellationToken
+            )
+            .ConfigureAwait(false);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(facts, ReportJson.Default.ClusterReport);
+        return new ExamineResponse { Facts = UnsafeByteOperations.UnsafeWrap(json) };
+    }
+
+    public override async Task<CollectResponse> Collect(CollectRequest request, ServerCallContext context)
+    {
+        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        Task<IReadOnlyList<MemberResponse>> metrics = store.Cluster.Rpc.CallAllAsync(
+            DoctorRpc.Metrics,
+            default,
+            DoctorRpc.Wait(request.WaitMilliseconds),
+            context.CancellationToken
+        );
+        IReadOnlyList<LoomEvent> events = await store
+            .Diagnostics.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), context.CancellationToken)
+            .ConfigureAwait(false);
+        return new CollectResponse
+        {
+            Metrics = { (await metrics.ConfigureAwait(false)).Select(Describe) },
+            Events = { events.TakeLast(MaxEvents).Select(Describe) },
+            EventsLeftOut = Math.Max(0, events.Count - MaxEvents),
+        };
+    }
+
+    internal static CollectedEvent Describe(LoomEvent happened) =>
+        new()
+        {
+            UnixMilliseconds = happened.Time.ToUnixTimeMilliseconds(),
+            Member = happened.Member,
+            Level = happened.Level.ToString(),
+            Id = happened.Id,
+            Name = happened.Name,
+            Text = happened.Text,
+        };
+
+    private static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
+    {
+        MemberRpc rpc = store.Cluster.Rpc;
+        IReadOnlyList<MemberResponse>[] responses = await Task.WhenAll(
+                rpc.CallAllAsync(DoctorRpc.Member, DoctorRpc.Wait(wait), wait, stop),
+                rpc.CallAllAsync(DoctorRpc.Port, default, wait, stop)
+            )
+            .ConfigureAwait(false);
+        LoomStatus status = store.Status;
+        return new ClusterReport
+        {
+            ClusterId = $"{status.Raft.ClusterId:x}",
+            AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
+            NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
+            Members =
+            [
+                .. responses[0]
+                    .Select(own =>
+                        Describe(own, responses[1].FirstOrDefault(port => port.Member.Id == own.Member.Id), status.Raft)
+                    ),
+            ],
+        };
+    }
+
+    private static ExaminedMember Describe(MemberResponse own, MemberResponse? port, RaftNodeStatus raft)
+    {
+        Member member = own.Member;
+        string name = member.Name.Length > 0 ? member.Name : member.Id.ToString();
+        MemberReport? facts = own.Problem is null
+            ? ReportJson.Read(own.Bytes.Span, ReportJson.Default.MemberReport)
+            : null;
+        return new ExaminedMember
+        {
+            Id = member.Id.ToString(),
+            Name = name,
+            Datacenter = member.Datacenter,
+            Role = member.Role.ToString().ToLowerInvariant(),
+            PeerUrls = member.PeerUrls,
+            ClientUrls = member.ClientUrls,
+            IsHeard = member.Id == raft.MemberId || DoctorRpc.Hears(raft, member.Id),
+            Facts = facts,
+            Problem = facts is null ? own.Problem ?? $"{name} gave an answer that this version cannot read." : null,
+            Port = port is { Problem: null } ? ReportJson.Read(port.Bytes.Span, ReportJson.Default.PortReport) : null,
+        };
+    }
+
+    private static CollectedMetrics Describe(MemberResponse response) =>
+        new()
+        {
+            MemberId = response.Member.Id.Value,
+            Text = UnsafeByteOperations.UnsafeWrap(response.Bytes),
+            Problem = response.Problem ?? "",
+        };
+}

@@ -1,0 +1,156 @@
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Json.Nodes;
+using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Errors;
+using Loom.Raft;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>What root may do on the page. A call is a dry run unless it says <c>"apply": true</c>.</summary>
+internal sealed class DashboardActions(ILoomReplica store, ILogger log)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>The changes of <c>loom member</c>: add, promote, demote, remove, replace and update.</summary>
+    public async Task<JsonObject> ChangeAsync(DashboardCall call, ConnectionInfo connection)
+    {
+        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
+        ChangeMembersRequest request = new() { AcceptRisk = call.Text("acceptRisk").Trim() };
+        request.Changes.AddRange(StepsOf(call));
+        MembershipChange change = MemberChangeText.Read(request);
+        if (call.IsSet("apply"))
+        {
+            Configuration after = await call.Store.Cluster.ChangeAsync(change, call.Token).ConfigureAwait(false);
+            Log(connection, string.Join(", ", change.Steps.Select(step => $"{step.Kind} {step.Id}")));
+            return Response(after, null);
+        }
+
+        (Configuration members, string placement) = call.Store.Cluster.Preview(change);
+        JsonObject response = Response(members, placement);
+        if (members.Members.Any(member => member.Role == MemberRole.Joining))
+        {
+            Member[] later =
+            [
+                .. members.Members.Select(m => m.Role == MemberRole.Joining ? m with { Role = MemberRole.Voter } : m),
+            ];
+            response["later"] = FurtherLosses.Sentence(
+                members with
+                {
+                    Members = later,
+                },
+                store.Status.Raft.MissingVoters,
+                noQuorum: false
+            );
+        }
+
+        return response;
+    }
+
+    /// <summary>Any member takes the call, and asks the leader to hand over to the voter <c>id</c>.</summary>
+    public async Task<JsonObject> TransferAsync(DashboardCall call, ConnectionInfo connection)
+    {
+        // As the store does for this call: a role that was revoked a moment ago elsewhere counts no more.
+        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
+        await call.Store.ReadBarrierAsync(call.Token).ConfigureAwait(false);
+        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
+        LoomStatus status = store.Status;
+        Member? target = status.Configuration.Find(call.Member("id"));
+        string? obstacle =
+            target is not { Role: MemberRole.Voter } ? "Only a voter can lead. Promote the member first."
+            : status.Raft.Leader.IsNone ? "No member leads now. Try again after the election."
+            : target.Id == status.Raft.Leader ? $"{target.Name} leads already."
+            : status.Raft.MissingVoters.Contains(target.Id)
+                ? $"{target.Name} is cut off from the leader, or behind. Choose another voter."
+            : null;
+        if (obstacle is not null)
+        {
+            throw new DashboardRefusal(StatusCodes.Status409Conflict, $"{obstacle} Nothing was changed.");
+        }
+
+        if (call.IsSet("apply"))
+        {
+            await HandOverAsync(status.Raft.Leader, target!.Id, call.Token).ConfigureAwait(false);
+            Log(connection, $"Transfer leadership to {target.Id}");
+        }
+
+        return Response(status.Configuration, status.Placement);
+    }
+
+    private static JsonObject Response(Configuration members, string? placement) =>
+        new()
+        {
+            ["members"] = DashboardCall.List(members.Members.Select(DashboardFrames.Describe)),
+            ["placement"] = placement,
+        };
+
+    private MemberChange[] StepsOf(DashboardCall call)
+    {
+        MemberChange step = new() { Kind = call.Text("kind"), Id = call.Member("id").Value };
+        if (step.Kind == "replace")
+        {
+            MemberId successor = call.Member("successor");
+            step.Kind = "remove";
+
+            // Promoting a voter changes nothing. What is left would be a removal that was not asked for.
+            return store.Status.Configuration.Find(successor)?.Role == MemberRole.Voter
+                ? throw DashboardRefusal.Wrong("The successor is a voter already. Choose a standby or a learner.")
+                : [new MemberChange { Kind = "promote", Id = successor.Value }, step];
+        }
+
+        if (step.Kind == "add")
+        {
+            (step.Name, step.Datacenter, step.Role) = (call.Text("name"), call.Text("datacenter"), call.Text("role"));
+            if (step.Name.Length == 0 || !IsListable(step.Name) || !IsListable(step.Datacenter))
+            {
+                throw DashboardRefusal.Wrong(
+                    "Write the name and the datacenter without , = @ / and without spaces around them."
+                );
+            }
+        }
+
+        if (step.Kind is "add" or "update")
+        {
+            step.PeerUrls.AddRange(
+                call.Text("peerUrls").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            );
+            if (step.PeerUrls.Count == 0 || step.PeerUrls.Any(IsEveryAddress))
+            {
+                throw DashboardRefusal.Wrong("Write where the other members reach it, such as http://10.0.0.4:2380.");
+            }
+        }
+
+        return [step];
+    }
+
+    private static bool IsListable(string text) => text == text.Trim() && !text.AsSpan().ContainsAny(",=@/");
+
+    private static bool IsEveryAddress(string url) =>
+        Uri.TryCreate(url, UriKind.Absolute, out Uri? parsed) && parsed.Host is "0.0.0.0" or "[::]";
+
+    private async Task HandOverAsync(MemberId leader, MemberId target, CancellationToken token)
+    {
+        byte[] rpcRequest = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(rpcRequest, target.Value);
+        MemberResponse response = await store
+            .Cluster.Rpc.CallAsync(leader, "loom.page.transfer", rpcRequest, Timeout, token)
+            .ConfigureAwait(false);
+        if (response.Problem is not null || !response.Bytes.IsEmpty)
+        {
+            throw new DashboardRefusal(
+                StatusCodes.Status503ServiceUnavailable,
+                $"{response.Problem ?? Encoding.UTF8.GetString(response.Bytes.Span)} Look who leads before you try again."
+            );
+        }
+    }
+
+    private void Log(ConnectionInfo connection, string action) =>
+        log.LogInformation(
+            NodeEvents.PageAction,
+            "An operator at {Address} used the page: {Action}",
+            connection.RemoteIpAddress,
+            action
+        );
+}

@@ -1,0 +1,73 @@
+using System.Collections.Frozen;
+using System.IO.Compression;
+using System.Security.Cryptography;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>The files of the page, from the assembly's resources. Each is read and compressed at its first request.</summary>
+internal static class DashboardAssets
+{
+    public const string Index = "index.html";
+    private const string Prefix = "page/";
+
+    private static readonly FrozenDictionary<string, Lazy<Asset>> All = typeof(DashboardAssets)
+        .Assembly.GetManifestResourceNames()
+        .Where(name => name.StartsWith(Prefix, StringComparison.Ordinal))
+        .ToFrozenDictionary(name => name[Prefix.Length..], name => new Lazy<Asset>(() => Read(name)));
+
+    public static async Task SendAsync(HttpContext context, string name)
+    {
+        (HttpRequest request, HttpResponse response) = (context.Request, context.Response);
+        bool reads = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
+        if (!reads || !All.TryGetValue(name, out Lazy<Asset>? found))
+        {
+            throw new DashboardRefusal(StatusCodes.Status404NotFound, "The page has no such file. Open /loom.");
+        }
+
+        // The browser asks each time, so an upgraded member never runs old scripts.
+        Asset asset = found.Value;
+        response.Headers.CacheControl = "no-cache";
+        response.Headers.Vary = "accept-encoding";
+        response.Headers.ETag = asset.Tag;
+        if (request.Headers.IfNoneMatch == asset.Tag)
+        {
+            response.StatusCode = StatusCodes.Status304NotModified;
+            return;
+        }
+
+        byte[] bytes = asset.Plain;
+        if (request.GetTypedHeaders().AcceptEncoding.Any(taken => taken.Value == "gzip" && taken.Quality != 0))
+        {
+            response.Headers.ContentEncoding = "gzip";
+            bytes = asset.Compressed;
+        }
+
+        response.ContentType = asset.Type;
+        response.ContentLength = bytes.Length;
+        await response.Body.WriteAsync(bytes, context.RequestAborted).ConfigureAwait(false);
+    }
+
+    private static Asset Read(string name)
+    {
+        using Stream resource = typeof(DashboardAssets).Assembly.GetManifestResourceStream(name)!;
+        byte[] plain = new byte[resource.Length];
+        resource.ReadExactly(plain);
+        using MemoryStream compressed = new();
+        using (GZipStream gzip = new(compressed, CompressionLevel.Optimal))
+        {
+            gzip.Write(plain);
+        }
+
+        string type = Path.GetExtension(name) switch
+        {
+            ".html" => "text/html",
+            ".css" => "text/css",
+            ".svg" => "image/svg+xml",
+            _ => "text/javascript",
+        };
+        string tag = $"W/\"{Convert.ToHexStringLower(SHA256.HashData(plain), 0, 8)}\"";
+        return new Asset(plain, compressed.ToArray(), type + "; charset=utf-8", tag);
+    }
+
+    private sealed record Asset(byte[] Plain, byte[] Compressed, string Type, string Tag);
+}

@@ -1,0 +1,144 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Health;
+using Loom.Raft;
+using Loom.Store;
+using Loom.Store.Inspection;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>One second of the stream, as events that are ready to send.</summary>
+/// <param name="ForUsers">What every user may see.</param>
+/// <param name="ForRoot">The same, and which workers run jobs.</param>
+internal sealed record PageFrame(byte[] ForUsers, byte[] ForRoot);
+
+/// <summary>Puts this member's status and the pulses of all members into an event. The browser does the arithmetic.</summary>
+internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresses)
+{
+    public static JsonObject Describe(Member member) =>
+        new()
+        {
+            ["id"] = member.Id.ToString(),
+            ["name"] = member.Name,
+            ["datacenter"] = member.Datacenter,
+            ["role"] = member.Role.ToString().ToLowerInvariant(),
+            ["peerUrls"] = DashboardCall.List(member.PeerUrls.Select(url => (JsonNode)url)),
+        };
+
+    /// <summary>Null: the member did not answer, or not with a JSON object.</summary>
+    public static JsonObject? Parse(MemberResponse? response)
+    {
+        try
+        {
+            return response is { Problem: null } ? JsonNode.Parse(response.Bytes.Span) as JsonObject : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    public PageFrame Of(IReadOnlyDictionary<MemberId, MemberStats> stats, JsonObject? workers)
+    {
+        JsonObject frame = Status(stats);
+        byte[] forUsers = Event(frame);
+        frame["root"] = true;
+        frame["workers"] = workers;
+        return new PageFrame(forUsers, Event(frame));
+    }
+
+    /// <summary>Only what <c>loom status</c> tells of this member.</summary>
+    public byte[] Bare() => Event(Status(new Dictionary<MemberId, MemberStats>()));
+
+    // The writer escapes line breaks, so the text is one line.
+    private static byte[] Event(JsonObject frame) => Encoding.UTF8.GetBytes($"data: {frame.ToJsonString()}\n\n");
+
+    private JsonObject Status(IReadOnlyDictionary<MemberId, MemberStats> stats)
+    {
+        LoomStatus status = store.Status;
+        RaftNodeStatus raft = status.Raft;
+        ClusterObservation seen = Observe(status, stats);
+        ClusterSummary summary = ClusterSummary.Of(seen);
+        return new JsonObject
+        {
+            ["condition"] = summary.Condition.ToString(),
+            ["headline"] = raft.Failure is null ? summary.Headline : $"{seen.Viewer} has failed.",
+            ["canLoseVoters"] = summary.CanLoseVoters,
+            ["self"] = raft.MemberId.ToString(),
+            ["leader"] = seen.HasLeader ? raft.Leader.ToString() : null,
+            ["term"] = raft.Term,
+            ["noQuorum"] = raft.NoQuorum,
+            ["placement"] = status.Placement,
+            ["problem"] = raft.Failure ?? (raft.ClusterId == 0 ? raft.Problem : null),
+            ["revision"] = status.Revision.Number,
+            ["compacted"] = status.CompactRevision.Number,
+            ["keys"] = status.Keys,
+            ["size"] = status.SizeInUseBytes,
+            ["quota"] = status.QuotaBytes,
+            ["alarms"] = DashboardCall.List(
+                status.Alarms.Select(alarm => new JsonObject
+                {
+                    ["kind"] = alarm.Kind.ToString().ToUpperInvariant(),
+                    ["member"] = alarm.Member.ToString(),
+                })
+            ),
+            ["members"] = DashboardCall.List(
+                status.Configuration.Members.Select(member =>
+                    Describe(member, raft, seen.Conditions[member.Id], stats.GetValueOrDefault(member.Id))
+                )
+            ),
+        };
+    }
+
+    private static ClusterObservation Observe(LoomStatus status, IReadOnlyDictionary<MemberId, MemberStats> reports)
+    {
+        RaftNodeStatus raft = status.Raft;
+        return new ClusterObservation
+        {
+            Viewer = status.Configuration.Find(raft.MemberId)?.Name ?? "This member",
+            Configuration = status.Configuration,
+            Conditions = status.Configuration.Members.ToDictionary(
+                member => member.Id,
+                member => ConditionOf(member.Id, raft, reports)
+            ),
+            IsFormed = raft.ClusterId != 0,
+            HasLeader = raft is { Leader.IsNone: false, NoQuorum: false, Failure: null },
+            MissingVoters = raft.MissingVoters,
+            Cuts = raft.CutLinks,
+            Alarms = [.. status.Alarms.Select(alarm => alarm.Kind.ToString().ToUpperInvariant())],
+            Warned = [.. reports.Where(report => report.Value.Warnings.Length > 0).Select(report => report.Key)],
+            Placement = status.Placement,
+        };
+    }
+
+    private static MemberCondition ConditionOf(
+        MemberId member,
+        RaftNodeStatus raft,
+        IReadOnlyDictionary<MemberId, MemberStats> reports
+    )
+    {
+        MemberStats? report = reports.GetValueOrDefault(member);
+        if (report?.Stats is null && member != raft.MemberId && !DoctorRpc.Hears(raft, member))
+        {
+            return reports.Values.Any(other => other.Hears(member)) ? MemberCondition.CutOff : MemberCondition.Unheard;
+        }
+
+        return report?.Stats?["trouble"] is not null ? MemberCondition.Trouble
+            : report?.Problem is not null ? MemberCondition.Silent
+            : report?.IsBehind == true || raft.MissingVoters.Contains(member) ? MemberCondition.Behind
+            : MemberCondition.Up;
+    }
+
+    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberCondition condition, MemberStats? report)
+    {
+        JsonObject described = Describe(member);
+        described["clientUrls"] = DashboardCall.List(addresses.Of(member, raft).Select(url => (JsonNode)url));
+        described["condition"] = condition.ToString();
+        described["problem"] = report?.Problem;
+        described["warnings"] = DashboardCall.List((report?.Warnings ?? []).Select(text => (JsonNode)text));
+        described["pulse"] = report?.Stats?.DeepClone();
+        return described;
+    }
+}

@@ -1,0 +1,74 @@
+using System.Net;
+using Loom.Store;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>Keeps the pages of other sites away from this one. <c>--cors</c> opens nothing here.</summary>
+internal sealed class DashboardGuard(ILoomReplica store, IReadOnlyCollection<string> hosts)
+{
+    /// <summary>A form cannot send it. A script of another origin must ask first, and gets no permission.</summary>
+    public const string Mark = "x-loom-page";
+
+    private const string Policy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+        + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+        + "require-trusted-types-for 'script'; trusted-types 'none'";
+
+    public static void SetHeaders(IHeaderDictionary headers)
+    {
+        headers.ContentSecurityPolicy = Policy;
+        headers.XContentTypeOptions = "nosniff";
+        headers.CacheControl = "no-store";
+        headers["Referrer-Policy"] = "same-origin";
+        headers["Cross-Origin-Resource-Policy"] = "same-origin";
+    }
+
+    /// <summary>
+    /// Another site can make its own name resolve to this machine (DNS rebinding). Its script then has the origin of
+    /// this page. Only the Host header shows that. With TLS, the browser has checked the name against the certificate.
+    /// </summary>
+    public void RequireKnownHost(HttpContext context)
+    {
+        string host = context.Request.Host.Host;
+        bool isKnown =
+            (context.Request.IsHttps && context.Features.Get<ITlsConnectionFeature>() is not null)
+            || IPAddress.TryParse(host, out _)
+            || Same(host, "localhost")
+            || hosts.Any(known => Same(host, known))
+            || store
+                .Cluster.Members.SelectMany(member => member.ClientUrls)
+                .Any(url => Uri.TryCreate(url, UriKind.Absolute, out Uri? advertised) && Same(host, advertised.Host));
+        if (!isKnown)
+        {
+            throw new DashboardRefusal(
+                StatusCodes.Status421MisdirectedRequest,
+                "The page is not served under this host name. Use the member's address, or TLS. "
+                    + "Or add the name to --host-whitelist (in an application: LoomPageOptions.Hosts)."
+            );
+        }
+    }
+
+    /// <summary>For every call that reads or changes the store.</summary>
+    public static void RequireOwnPage(HttpRequest request)
+    {
+        // Browsers send Sec-Fetch-Site only with TLS and to localhost. It comes first, because a proxy may change Host.
+        string site = request.Headers["Sec-Fetch-Site"].ToString();
+        string origin = request.Headers.Origin.ToString();
+        bool isOwn =
+            site.Length > 0
+                ? site == "same-origin"
+                : origin.Length == 0
+                    || Same(origin, $"http://{request.Host.Value}")
+                    || Same(origin, $"https://{request.Host.Value}");
+        if (!isOwn || !HttpMethods.IsPost(request.Method) || !request.Headers.ContainsKey(Mark))
+        {
+            throw new DashboardRefusal(
+                StatusCodes.Status403Forbidden,
+                "Only the page at /loom may make this call. Nothing was changed. Programs use etcd's API."
+            );
+        }
+    }
+
+    private static bool Same(string one, string other) => string.Equals(one, other, StringComparison.OrdinalIgnoreCase);
+}

@@ -1,0 +1,104 @@
+using System.Text.Json.Nodes;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>
+/// The versions of a key, newest first. Each is read at the revision before the next one. Reads cannot find a deletion,
+/// so a watch for deletions leads from one life of the key to the one before.
+/// </summary>
+internal static class DashboardHistory
+{
+    private const int Rows = 20;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>One page, from the revision <c>upTo</c> (0: now) backwards. <c>next</c> is where the next one begins.</summary>
+    public static async Task<JsonObject> ReadAsync(DashboardCall call)
+    {
+        byte[] key = call.Bytes("key");
+        LoomStatus status = call.Store.Status;
+        long at = call.Number("upTo") is > 0 and long given ? given : status.Revision.Number;
+        long oldest = Math.Max(1, status.CompactRevision.Number);
+        List<JsonNode> rows = [];
+        Stack<long>? deletions = null;
+
+        // The loop may read nothing. The caller must still be refused if the key is not theirs to read.
+        _ = DashboardKeys.Count(call.Store, KeyRange.Single(key));
+        while (at >= oldest && rows.Count < Rows)
+        {
+            if (DashboardKeys.At(call.Store, key, at) is { } pair)
+            {
+                rows.Add(DashboardKeys.Row(pair));
+                at = pair.ModRevision.Number - 1;
+                continue;
+            }
+
+            deletions ??= await DeletionsAsync(call, key, oldest + 1, at).ConfigureAwait(false);
+            if (deletions.TryPop(out long deleted))
+            {
+                rows.Add(new JsonObject { ["revision"] = deleted, ["deleted"] = true });
+            }
+
+            at = deleted - 1;
+        }
+
+        return new JsonObject
+        {
+            ["rows"] = DashboardCall.List(rows),
+            ["next"] = at >= oldest ? at : null,
+            ["compacted"] = status.CompactRevision.Number,
+        };
+    }
+
+    /// <summary>The last deletions in these revisions, as many as a page can show. The newest is on top.</summary>
+    private static async Task<Stack<long>> DeletionsAsync(DashboardCall call, byte[] key, long from, long upTo)
+    {
+        Queue<long> found = [];
+        if (from > upTo)
+        {
+            return [];
+        }
+
+        LoomWatchStream watch = call.Store.OpenWatches();
+        await using (watch.ConfigureAwait(false))
+        {
+            watch.Add(0, new WatchQuery(KeyRange.Single(key)) { From = new Revision(from), Puts = false });
+            for (bool isMarkAsked = false; ; isMarkAsked = isMarkAsked || watch.RequestProgress())
+            {
+                while (watch.TryRead(out WatchMessage? message))
+                {
+                    WatchBatch batch = message!.Batch ?? throw message.End!;
+                    foreach (WatchEvent change in batch.Events.Where(change => change.Pair.ModRevision.Number <= upTo))
+                    {
+                        found.Enqueue(change.Pair.ModRevision.Number);
+                        _ = found.Count > Rows ? found.Dequeue() : 0;
+                    }
+
+                    if (batch.Revision.Number >= upTo)
+                    {
+                        return new Stack<long>(found);
+                    }
+
+                    isMarkAsked &= message.Watch is not null;
+                }
+
+                await WaitAsync(watch, call.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>A watch says nothing when it has read all history. So the wait is short, and a mark is asked for.</summary>
+    private static async Task WaitAsync(LoomWatchStream watch, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        using CancellationTokenSource pause = new(Pause);
+        try
+        {
+            await watch.WaitToReadAsync(pause.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            // The pause is over.
+        }
+    }
+}

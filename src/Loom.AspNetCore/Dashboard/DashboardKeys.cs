@@ -1,0 +1,89 @@
+using System.Text.Json.Nodes;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>The key browser. All reads are local and are the caller's own, so the store checks them.</summary>
+internal static class DashboardKeys
+{
+    private const int Rows = 50;
+    private const int PreviewBytes = 120;
+    private const int MostValueBytes = 256 * 1024;
+
+    /// <summary>
+    /// One page of the keys that begin with <c>prefix</c>, or of those up to <c>end</c>. It begins at <c>from</c>.
+    /// The keys under a prefix that go on with a '/' are one row, a folder.
+    /// </summary>
+    public static JsonObject List(DashboardCall call)
+    {
+        (byte[] prefix, byte[] end, byte[] from) = (call.Bytes("prefix"), call.Bytes("end"), call.Bytes("from"));
+        KeyRange all = end.Length > 0 ? new KeyRange(prefix, end) : KeyRange.Prefix(prefix);
+        long total = Count(call.Store, all);
+        KeyRange? rest = from.AsSpan().SequenceCompareTo(all.Start.Span) > 0 ? Rest(all, from) : all;
+        List<JsonNode> rows = [];
+        while (rest is { } range && First(call.Store, range) is { } first)
+        {
+            if (rows.Count == Rows)
+            {
+                return Page(rows, total, first.Key);
+            }
+
+            int slash = end.Length > 0 ? -1 : first.Key.Span[prefix.Length..].IndexOf((byte)'/');
+            if (slash < 0)
+            {
+                rows.Add(Row(call.Store.Get(first.Key) ?? first));
+                rest = Rest(all, (byte[])[.. first.Key.Span, 0]);
+                continue;
+            }
+
+            KeyRange folder = KeyRange.Prefix(first.Key[..(prefix.Length + slash + 1)]);
+            rows.Add(
+                new JsonObject { ["key"] = DashboardCall.Base64(folder.Start), ["count"] = Count(call.Store, folder) }
+            );
+            rest = Rest(all, folder.End);
+        }
+
+        return Page(rows, total, null);
+    }
+
+    /// <summary>A key's value at a revision, or now. A longer value is cut, and <c>size</c> shows that.</summary>
+    public static JsonObject Value(DashboardCall call) =>
+        At(call.Store, call.Bytes("key"), call.Number("revision")) is { } pair
+            ? Row(pair, MostValueBytes)
+            : throw new DashboardRefusal(StatusCodes.Status404NotFound, "The key does not exist at this revision.");
+
+    public static KeyValue? At(ILoomReplica store, ReadOnlyMemory<byte> key, long revision) =>
+        store.Range(new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(revision) }).Pairs is [KeyValue pair]
+            ? pair
+            : null;
+
+    public static JsonObject Row(KeyValue pair, int valueBytes = PreviewBytes) =>
+        new()
+        {
+            ["key"] = DashboardCall.Base64(pair.Key),
+            ["value"] = DashboardCall.Base64(pair.Value[..Math.Min(pair.Value.Length, valueBytes)]),
+            ["size"] = pair.Value.Length,
+            ["revision"] = pair.ModRevision.Number,
+            ["created"] = pair.CreateRevision.Number,
+            ["version"] = pair.Version,
+            ["leased"] = pair.Lease != 0,
+        };
+
+    public static long Count(ILoomReplica store, KeyRange range) =>
+        store.Range(new RangeQuery(range) { CountOnly = true }).Count;
+
+    public static KeyValue? First(ILoomReplica store, KeyRange range) =>
+        store.Range(new RangeQuery(range) { Limit = 1, KeysOnly = true }).Pairs is [KeyValue pair] ? pair : null;
+
+    /// <summary>Null: nothing is left. An end of one zero byte means that the range has none.</summary>
+    private static KeyRange? Rest(KeyRange all, ReadOnlyMemory<byte> from) =>
+        all.End.Span is [0] || from.Span.SequenceCompareTo(all.End.Span) < 0 ? all with { Start = from } : null;
+
+    private static JsonObject Page(List<JsonNode> rows, long total, ReadOnlyMemory<byte>? next) =>
+        new()
+        {
+            ["rows"] = DashboardCall.List(rows),
+            ["total"] = total,
+            ["next"] = next is { IsEmpty: false } key ? DashboardCall.Base64(key) : null,
+        };
+}

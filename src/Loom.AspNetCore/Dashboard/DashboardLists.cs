@@ -1,0 +1,185 @@
+using System.Text.Json.Nodes;
+using Loom.Raft;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>
+/// Watches, leases, locks and events. Members answer these requests without checking a user, so each row is checked here.
+/// </summary>
+internal sealed class DashboardLists(ILoomReplica store)
+{
+    private const int Claims = 10;
+    private const int MostEvents = 1000;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The watches of all members, on ranges that the caller may read.</summary>
+    public async Task<JsonObject> WatchesAsync(DashboardCall call)
+    {
+        IReadOnlyList<MemberResponse> responses = await store
+            .Cluster.Rpc.CallAllAsync("loom.page.watches", default, Timeout, call.Token)
+            .ConfigureAwait(false);
+        _ = await DashboardCall.IsRootAsync(call.Store, call.Token).ConfigureAwait(false);
+        List<JsonNode> rows = [];
+        List<JsonNode> silent = [];
+        bool more = false;
+        foreach (MemberResponse response in responses)
+        {
+            if (DashboardFrames.Parse(response) is not { } list)
+            {
+                silent.Add(response.Member.Name);
+                continue;
+            }
+
+            more |= (bool?)list["more"] == true;
+            foreach (JsonObject row in RowsOf(list))
+            {
+                if (
+                    await MayReadAsync(call, new KeyRange(Bytes(row["start"]), Bytes(row["end"]))).ConfigureAwait(false)
+                )
+                {
+                    row["member"] = response.Member.Name;
+                    rows.Add(row);
+                }
+            }
+        }
+
+        return new JsonObject
+        {
+            ["rows"] = DashboardCall.List(rows),
+            ["more"] = more,
+            ["silent"] = DashboardCall.List(silent),
+        };
+    }
+
+    /// <summary>A user sees a lease through a key that the user may read, and sees nothing else of its keys or owner.</summary>
+    public async Task<JsonObject> LeasesAsync(DashboardCall call)
+    {
+        JsonObject list = await AskHereAsync("loom.page.leases", call).ConfigureAwait(false);
+        if (await DashboardCall.IsRootAsync(call.Store, call.Token).ConfigureAwait(false))
+        {
+            return list;
+        }
+
+        List<JsonNode> rows = [];
+        foreach (JsonObject lease in RowsOf(list))
+        {
+            List<JsonNode> keys = [];
+            foreach (JsonNode? key in lease["keys"]!.AsArray())
+            {
+                if (await MayReadAsync(call, KeyRange.Single(Bytes(key))).ConfigureAwait(false))
+                {
+                    keys.Add(key!.DeepClone());
+                }
+            }
+
+            if (keys.Count > 0)
+            {
+                (lease["keys"], lease["keyCount"], lease["owner"]) = (DashboardCall.List(keys), keys.Count, null);
+                rows.Add(lease);
+            }
+        }
+
+        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = (bool?)list["more"] };
+    }
+
+    /// <summary>Each lock or election with its first claims. The oldest claim holds it.</summary>
+    public async Task<JsonObject> LocksAsync(DashboardCall call)
+    {
+        JsonObject list = await AskHereAsync("loom.page.locks", call).ConfigureAwait(false);
+        List<JsonNode> rows = [];
+        foreach (JsonObject row in RowsOf(list))
+        {
+            call.Token.ThrowIfCancellationRequested();
+            KeyRange queue = KeyRange.Prefix((byte[])[.. Bytes(row["name"]), (byte)'/']);
+            RangeQuery oldest = new(queue)
+            {
+                KeysOnly = true,
+                Limit = Claims,
+                SortTarget = SortTarget.Create,
+                SortOrder = SortOrder.Ascend,
+            };
+            if (
+                await MayReadAsync(call, queue).ConfigureAwait(false)
+                && call.Store.Range(oldest) is { Pairs: [KeyValue holder, ..] } claims
+            )
+            {
+                row["holder"] = DashboardKeys.Row(call.Store.Get(holder.Key) ?? holder);
+                row["waiting"] = claims.Count - 1;
+                row["next"] = DashboardCall.List(
+                    claims.Pairs.Skip(1).Select(claim => (JsonNode)DashboardCall.Base64(claim.Key))
+                );
+                rows.Add(row);
+            }
+        }
+
+        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = (bool?)list["more"] };
+    }
+
+    /// <summary>The newest events of the last day, for root: they may name users and keys.</summary>
+    public async Task<JsonObject> EventsAsync(DashboardCall call)
+    {
+        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
+        IReadOnlyList<LoomEvent> events = await store
+            .Diagnostics.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), call.Token)
+            .ConfigureAwait(false);
+        int most = call.Number("limit") is > 0 and < MostEvents and long limit ? (int)limit : MostEvents;
+        return new JsonObject
+        {
+            ["rows"] = DashboardCall.List(
+                events
+                    .Reverse()
+                    .Take(most)
+                    .Select(one => new JsonObject
+                    {
+                        ["time"] = one.Time.ToUnixTimeMilliseconds(),
+                        ["member"] = one.Member,
+                        ["level"] = (int)one.Level,
+                        ["name"] = one.Name,
+                        ["text"] = one.Text,
+                    })
+            ),
+            ["more"] = events.Count > most,
+        };
+    }
+
+    private static byte[] Bytes(JsonNode? base64) => Convert.FromBase64String((string?)base64 ?? "");
+
+    /// <summary>Takes the rows out of the response, so that they can go into another.</summary>
+    private static JsonObject[] RowsOf(JsonObject list)
+    {
+        JsonArray rows = list["rows"] as JsonArray ?? [];
+        JsonObject[] taken = [.. rows.OfType<JsonObject>()];
+        rows.Clear();
+        return taken;
+    }
+
+    /// <summary>Asks the store's own rule, and reads nothing.</summary>
+    private static async ValueTask<bool> MayReadAsync(DashboardCall call, KeyRange range)
+    {
+        LoomWatchStream validator = call.Store.OpenWatches();
+        await using (validator.ConfigureAwait(false))
+        {
+            try
+            {
+                validator.RequirePermission(range);
+                return true;
+            }
+            catch (LoomException refused) when (refused.Code == LoomErrorCode.PermissionDenied)
+            {
+                return false;
+            }
+        }
+    }
+
+    private async Task<JsonObject> AskHereAsync(string topic, DashboardCall call)
+    {
+        // A member that knows no users yet refuses here.
+        _ = await DashboardCall.IsRootAsync(call.Store, call.Token).ConfigureAwait(false);
+        MemberResponse response = await store
+            .Cluster.Rpc.CallAsync(store.Status.Raft.MemberId, topic, default, 6 * Timeout, call.Token)
+            .ConfigureAwait(false);
+        return DashboardFrames.Parse(response)
+            ?? throw new DashboardRefusal(StatusCodes.Status503ServiceUnavailable, $"{response.Problem} Try again.");
+    }
+}

@@ -1,0 +1,49 @@
+using System.Net;
+using System.Text.Json.Nodes;
+using Loom.AspNetCore.Etcd;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>The page's user gets the same token as any client of etcd's API. Without a quorum the token counts only here.</summary>
+internal sealed class DashboardLogin(Logins logins)
+{
+    private const int MostGrants = 200;
+
+    /// <summary>The ranges that a user may read. The store tells them only to that user, and to root.</summary>
+    public static async Task<JsonObject> GrantsAsync(DashboardCall call)
+    {
+        List<KeyRange> ranges = [];
+        AuthNames roles = await call.Store.Auth.GetUserAsync(call.Text("user"), call.Token).ConfigureAwait(false);
+        foreach (string name in roles.Names.TakeWhile(_ => ranges.Count < MostGrants))
+        {
+            AuthPermissions role = await call.Store.Auth.GetRoleAsync(name, call.Token).ConfigureAwait(false);
+            ranges.AddRange(role.Permissions.Where(may => may.Kind != PermissionKind.Write).Select(may => may.Range));
+        }
+
+        return new JsonObject
+        {
+            ["rows"] = DashboardCall.List(
+                ranges
+                    .Distinct()
+                    .Take(MostGrants)
+                    .Select(range => new JsonObject
+                    {
+                        ["start"] = DashboardCall.Base64(range.Start),
+                        ["end"] = DashboardCall.Base64(range.End),
+                    })
+            ),
+        };
+    }
+
+    public async Task<JsonObject> LogInAsync(DashboardCall call, ConnectionInfo connection)
+    {
+        IPAddress? from = connection.RemoteIpAddress;
+        LoginRequest request = new(call.Text("user"), call.Text("password"), from, $"the page at {from}")
+        {
+            AllowsLocal = true,
+        };
+        AuthToken token = await logins.LogInAsync(call.Store.Auth, request, call.Token).ConfigureAwait(false);
+        return new JsonObject { ["token"] = token.Text };
+    }
+}

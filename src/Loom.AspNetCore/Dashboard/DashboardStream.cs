@@ -1,0 +1,61 @@
+using Loom.Store;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>The one stream of a page: server-sent events, a frame each second. The user is checked before each frame.</summary>
+internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler sampler, CancellationToken stopping)
+{
+    // A browser that takes no frame in this time loses its stream.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    private readonly StreamBudget budget = new();
+
+    /// <summary>Ends when the user's token does. The page then connects again, and is told why.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="caller">Reads the token again, so that the stream ends with it.</param>
+    public async Task RunAsync(HttpContext context, Func<ILoomReplica> caller)
+    {
+        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
+            context.RequestAborted,
+            stopping
+        );
+        string? user = await caller().Auth.RequireUserAsync(ending.Token).ConfigureAwait(false);
+        string? limited =
+            user is null || await DashboardCall.IsRootAsync(caller(), ending.Token).ConfigureAwait(false) ? null : user;
+        budget.Take(limited);
+        try
+        {
+            context.Response.ContentType = "text/event-stream";
+            context.Response.Headers["X-Accel-Buffering"] = "no";
+            context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
+            for (PageFrame? frame = null; ; )
+            {
+                ending.CancelAfter(Timeout);
+                frame = await sampler.NextAsync(frame).WaitAsync(ending.Token).ConfigureAwait(false);
+                byte[] shown = await ChooseAsync(frame, caller(), ending.Token).ConfigureAwait(false);
+                await context.Response.Body.WriteAsync(shown, ending.Token).ConfigureAwait(false);
+                await context.Response.Body.FlushAsync(ending.Token).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            budget.Return(limited);
+        }
+    }
+
+    private async ValueTask<byte[]> ChooseAsync(PageFrame frame, ILoomReplica caller, CancellationToken token)
+    {
+        try
+        {
+            return await DashboardCall.IsRootAsync(caller, token).ConfigureAwait(false)
+                ? frame.ForRoot
+                : frame.ForUsers;
+        }
+        catch (LoomException unknown) when (unknown.Code == LoomErrorCode.StateAwaited)
+        {
+            // A member without data knows no users yet. It must not pass on what the other members told it.
+            return frames.Bare();
+        }
+    }
+}

@@ -1,0 +1,237 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Threading.Channels;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Gateway;
+using Loom.Store;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>The page at <c>/loom</c>: its files, its one stream, and its calls under <c>/loom/api/</c> (decision 0043).</summary>
+internal sealed class LoomDashboard
+{
+    public const string Route = "/loom/{**rest}";
+    private const string Api = "api/";
+
+    // Calls beyond this wait for their turn, within their timeout. A login and a stream take no turn.
+    private const int CallsAtOnce = 4;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private readonly Channel<bool> turns = Channel.CreateBounded<bool>(CallsAtOnce);
+    private readonly RequestBudget requests;
+    private readonly ResponseBudget responses;
+    private readonly Callers callers;
+    private readonly ILoomReplica anonymous;
+    private readonly DashboardGuard guard;
+    private readonly DashboardStream stream;
+    private readonly DashboardLogin login;
+    private readonly DashboardLists lists;
+    private readonly DashboardActions actions;
+
+    private LoomDashboard(
+        IServiceProvider services,
+        ILoomReplica store,
+        IReadOnlyCollection<string> hosts,
+        RequestBudget budget
+    )
+    {
+        requests = DashboardCall.Within(budget);
+        responses = services.GetRequiredService<ResponseBudget>();
+        ILogger log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Loom.Server.Page");
+        callers = services.GetRequiredService<Callers>();
+        anonymous = store.As(LoomIdentity.Anonymous);
+        guard = new DashboardGuard(store, hosts);
+        DashboardFrames frames = new(store, services.GetRequiredService<NodeAddresses>());
+        stream = new DashboardStream(
+            frames,
+            new DashboardSampler(store, frames),
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
+        );
+        login = new DashboardLogin(services.GetRequiredService<Logins>());
+        lists = new DashboardLists(store);
+        actions = new DashboardActions(store, log);
+    }
+
+    /// <param name="routes">With the services of the API.</param>
+    /// <param name="store">What is shown.</param>
+    /// <param name="hosts">More names under which the page is served without TLS.</param>
+    /// <param name="budget">The memory for requests, which the rest of the API uses too.</param>
+    public static void Map(
+        IEndpointRouteBuilder routes,
+        ILoomReplica store,
+        IReadOnlyCollection<string> hosts,
+        RequestBudget budget
+    )
+    {
+        // Made at the first request: in an application, the store is not open yet.
+        Lazy<LoomDashboard> page = new(
+            () => new(routes.ServiceProvider, store, hosts, budget),
+            LazyThreadSafetyMode.PublicationOnly
+        );
+        routes.Map(Route, context => page.Value.ServeAsync(context));
+    }
+
+    /// <summary>The page checks the origin of these requests itself.</summary>
+    public static bool Serves(PathString path) => path.StartsWithSegments("/loom", StringComparison.OrdinalIgnoreCase);
+
+    private async Task ServeAsync(HttpContext context)
+    {
+        string rest = context.Request.RouteValues["rest"] as string ?? "";
+        DashboardGuard.SetHeaders(context.Response.Headers);
+        try
+        {
+            guard.RequireKnownHost(context);
+            if (rest.StartsWith(Api, StringComparison.Ordinal))
+            {
+                DashboardGuard.RequireOwnPage(context.Request);
+                await CallAsync(context, rest[Api.Length..]).ConfigureAwait(false);
+            }
+            else if (rest.Length == 0 && context.Request.Path.Value!.EndsWith('/'))
+            {
+                // The links of the page are relative, so that it also works behind a prefix.
+                context.Response.Redirect("../loom");
+            }
+            else
+            {
+                await DashboardAssets
+                    .SendAsync(context, rest.Length == 0 ? DashboardAssets.Index : rest)
+                    .ConfigureAwait(false);
+            }
+        }
+        catch (Exception exception)
+            when (exception is DashboardRefusal or LoomException or RpcException or OperationCanceledException)
+        {
+            if (!context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)
+            {
+                await RefuseAsync(context.Response, exception).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async Task CallAsync(HttpContext context, string name)
+    {
+        if (name == "stream")
+        {
+            await stream.RunAsync(context, () => CallerOf(context)).ConfigureAwait(false);
+            return;
+        }
+
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
+        limit.CancelAfter(Timeout);
+        ILoomReplica caller = name == "login" ? anonymous : CallerOf(context);
+        if (name != "login")
+        {
+            await caller.Auth.RequireUserAsync(limit.Token).ConfigureAwait(false);
+        }
+
+        JsonBody sent = new(context.Request.BodyReader, requests.Of(context), Timeout);
+        try
+        {
+            JsonElement body = await DashboardCall.ReadBodyAsync(sent, limit.Token).ConfigureAwait(false);
+            DashboardCall call = new(caller, body, limit.Token);
+            JsonObject result = await RespondAsync(name, call, context.Connection).ConfigureAwait(false);
+            await SendAsync(context.Response, result, limit.Token).ConfigureAwait(false);
+        }
+        finally
+        {
+            sent.Release();
+        }
+    }
+
+    private Task<JsonObject> RespondAsync(string name, DashboardCall call, ConnectionInfo connection) =>
+        name switch
+        {
+            // These wait for a quorum or for other members. They must not keep the local reads from their turn.
+            "login" => login.LogInAsync(call, connection),
+            "grants" => DashboardLogin.GrantsAsync(call),
+            "change" => actions.ChangeAsync(call, connection),
+            "transfer" => actions.TransferAsync(call, connection),
+            "watches" => lists.WatchesAsync(call),
+            "events" => lists.EventsAsync(call),
+            _ => ReadInTurnAsync(name, call),
+        };
+
+    private ValueTask SendAsync(HttpResponse response, JsonObject result, CancellationToken token)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(result.ToJsonString());
+        if (!responses.TryHold(response, bytes.Length))
+        {
+            throw DashboardRefusal.Busy("answers");
+        }
+
+        response.ContentType = "application/json";
+        return response.Body.WriteAsync(bytes, token);
+    }
+
+    private async Task<JsonObject> ReadInTurnAsync(string name, DashboardCall call)
+    {
+        await turns.Writer.WriteAsync(true, call.Token).ConfigureAwait(false);
+        try
+        {
+            return name switch
+            {
+                "ping" => [],
+                "keys" => DashboardKeys.List(call),
+                "value" => DashboardKeys.Value(call),
+                "history" => await DashboardHistory.ReadAsync(call).ConfigureAwait(false),
+                "leases" => await lists.LeasesAsync(call).ConfigureAwait(false),
+                "locks" => await lists.LocksAsync(call).ConfigureAwait(false),
+                "queues" => await DashboardJobs.QueuesAsync(call).ConfigureAwait(false),
+                "jobs" => await DashboardJobs.ListAsync(call).ConfigureAwait(false),
+                _ => throw new DashboardRefusal(
+                    StatusCodes.Status404NotFound,
+                    "This member has no such call. Reload the page."
+                ),
+            };
+        }
+        finally
+        {
+            turns.Reader.TryRead(out _);
+        }
+    }
+
+    /// <summary>Only a token counts. A browser shows its certificate for any page that asks.</summary>
+    private ILoomReplica CallerOf(HttpContext context) =>
+        Callers.TokenOf(context.Request.Headers) is null ? anonymous : callers.For(context);
+
+    /// <summary>As plain text: a person reads it, on the page or in place of it.</summary>
+    private static Task RefuseAsync(HttpResponse response, Exception exception)
+    {
+        (response.StatusCode, string text) = exception switch
+        {
+            DashboardRefusal refusal => (refusal.Status, refusal.Message),
+            LoomException refused => (StatusOf(refused), refused.Message),
+            RpcException wrong => (StatusCodes.Status400BadRequest, wrong.Status.Detail),
+            _ => (
+                StatusCodes.Status504GatewayTimeout,
+                "The member did not finish this call in time. A change may still take place: look before you repeat it."
+            ),
+        };
+        response.ContentType = "text/plain; charset=utf-8";
+        return response.WriteAsync(text + "\n");
+    }
+
+    private static int StatusOf(LoomException exception) =>
+        exception.Code switch
+        {
+            LoomErrorCode.AuthenticationRequired
+            or LoomErrorCode.InvalidToken
+            or LoomErrorCode.AuthenticationFailed
+            or LoomErrorCode.NoPasswordUser => StatusCodes.Status401Unauthorized,
+            LoomErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            LoomErrorCode.Compacted => StatusCodes.Status410Gone,
+
+            // The page offers to accept the risk after this status, and after no other.
+            _ when exception
+                    is MembershipException
+                    {
+                        Refusal: Raft.MembershipRefusal.LessTolerance or Raft.MembershipRefusal.QuorumInOneDatacenter
+                    } => StatusCodes.Status428PreconditionRequired,
+            LoomErrorCode.MembershipRefused => StatusCodes.Status409Conflict,
+            LoomErrorCode.InvalidRequest or LoomErrorCode.EmptyKey or LoomErrorCode.FutureRevision =>
+                StatusCodes.Status400BadRequest,
+            _ => StatusCodes.Status503ServiceUnavailable,
+        };
+}

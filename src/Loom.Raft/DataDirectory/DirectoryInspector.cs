@@ -1,0 +1,169 @@
+using Loom.Raft.Log;
+using Loom.Raft.Model;
+using Loom.Raft.Platform;
+
+namespace Loom.Raft.DataDirectory;
+
+/// <summary>
+/// Reads everything of a data directory that is Raft's, as an open would, and changes nothing. Goes on after a finding:
+/// the others are worth knowing, too.
+/// </summary>
+internal sealed class DirectoryInspector
+{
+    private readonly IFileSystem files;
+    private readonly string path;
+    private readonly List<RaftException> errors = [];
+    private RaftDirectoryReport report = new();
+
+    private DirectoryInspector(IFileSystem files, string path)
+    {
+        this.files = files;
+        this.path = path;
+    }
+
+    private string LogPath => $"{path}/raft";
+
+    /// <summary>Whether anything of a member is there.</summary>
+    public static bool IsDataDirectory(IFileSystem files, string path) =>
+        files.FileExists($"{path}/{MemberIdentity.FileName}")
+        || files.FileExists($"{path}/{ProposalFile.FileName}")
+        || files.FileExists($"{path}/{RestoredFile.FileName}")
+        || files.ListFiles($"{path}/raft").Count > 0;
+
+    public static RaftDirectoryReport Run(IFileSystem files, string path)
+    {
+        DirectoryInspector inspector = new(files, path);
+        inspector.Run();
+        return inspector.report with { Faults = inspector.errors };
+    }
+
+    private void Run()
+    {
+        MemberIdentity? identity = null;
+        Guard(() => identity = ReadIdentity());
+        Guard(() => ForgottenMark.RequireNone(files, path));
+        if (identity is { IsFormed: false })
+        {
+            // A log beside an identity that is not formed is one whose making was interrupted: the next start removes
+            // it.
+            Guard(() => ReadProposal(identity));
+            Guard(() => ReadRestored(identity));
+            return;
+        }
+        Guard(() => ReadLog(identity));
+        if (identity is null)
+        {
+            return;
+        }
+        PeerMemory peers = new();
+        Guard(() => peers = ReadPeers());
+        Guard(() => ReadStarts(identity, peers));
+    }
+
+    private void ReadStarts(MemberIdentity identity, PeerMemory peers)
+    {
+        (StartCount count, ulong process) = StartCounter.Read(files, path, identity);
+        RaftStart last = new()
+        {
+            Member = identity.Id,
+            Incarnation = identity.Incarnation,
+            Number = (long)count.Starts,
+            Process = process,
+        };
+        report = report with
+        {
+            Starts = new RaftStartsReport
+            {
+                Last = last,
+                Earlier = count.Earlier,
+                Met = [.. peers.Met],
+            },
+        };
+    }
+
+    /// <summary>A start does without it, and only notices less.</summary>
+    private PeerMemory ReadPeers()
+    {
+        PeerMemory peers = PeerMemory.Read(files, path, out string? trouble);
+        if (trouble is not null)
+        {
+            report = report with { Dispensable = [trouble] };
+        }
+        return peers;
+    }
+
+    private void ReadRestored(MemberIdentity identity)
+    {
+        if (RestoredFile.Require(files, path, identity) is { } restored)
+        {
+            report = report with
+            {
+                RestoredFrom = Convert.ToHexStringLower(restored.Hash.Span),
+                RestoredIndex = restored.Start.Index,
+            };
+        }
+    }
+
+    private MemberIdentity ReadIdentity()
+    {
+        MemberIdentity identity = MemberIdentity.Read(files, path) ?? throw MemberIdentity.Missing(path);
+        report = report with
+        {
+            Name = identity.Name,
+            Token = identity.Token,
+            MemberId = identity.Id,
+            ClusterId = identity.ClusterId,
+        };
+        return identity;
+    }
+
+    private void ReadProposal(MemberIdentity identity)
+    {
+        if (ProposalFile.Read(files, path, identity) is { } proposal)
+        {
+            report = report with { Proposed = [.. proposal.Members.Select(m => m.Name)] };
+        }
+    }
+
+    /// <summary>
+    /// Without an identity the log's own word is taken for whose it is: then what is left of it is known at least.
+    /// </summary>
+    private void ReadLog(MemberIdentity? identity)
+    {
+        using StoredLog log = StoredLog.Open(
+            files,
+            LogPath,
+            identity is null ? null : new LogIdentity(identity.ClusterId, identity.Id)
+        );
+        report = report with
+        {
+            Log = new RaftLogReport
+            {
+                Segments = log.Segments.Count,
+                Bytes = log.Segments.Sum(segment => segment.Bytes),
+                BaseIndex = log.State.BaseIndex,
+                LastIndex = log.State.LastIndex,
+                Term = log.State.HardState.Term,
+                CommitHint = Math.Min(log.State.CommitHint, log.State.LastIndex),
+                Configuration = log.Configurations[^1].Configuration,
+                TermAt = log.Terms.TermAt,
+            },
+        };
+    }
+
+    private void Guard(Action read)
+    {
+        try
+        {
+            read();
+        }
+        catch (RaftException e)
+        {
+            errors.Add(e);
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            errors.Add(new RaftException(RaftErrorCode.Corruption, $"{path} cannot be read: {e.Message}", inner: e));
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Topology;
+
+namespace Loom.Raft.Host;
+
+/// <summary>
+/// Asks the <see cref="Autopilot"/> while this member leads. Where it is switched off, it says what it would do.
+/// </summary>
+internal sealed class AutopilotTask
+{
+    private readonly bool isOn;
+    private readonly Autopilot autopilot;
+
+    public AutopilotTask(RaftNodeOptions options)
+    {
+        isOn = options.AutopilotFailoverDelay > TimeSpan.Zero;
+        long gap = options.ElectionTimeout.Ticks * 100;
+        long timeout = (isOn ? options.AutopilotFailoverDelay : TimeSpan.FromSeconds(30)).Ticks * 100;
+        Members = new MemberHealth();
+        // Before that, a silent member still counts as present, and its vote would go nowhere.
+        autopilot = new Autopilot(Math.Max(timeout, gap), Members);
+    }
+
+    /// <summary>What this member sees of the others while it leads, as of the last <see cref="Tick"/>.</summary>
+    public MemberHealth Members { get; }
+
+    /// <summary>What it would do now and why, for people; null: this member does not lead.</summary>
+    public string? Advice { get; private set; }
+
+    /// <summary>This member does not lead.</summary>
+    public void Rest()
+    {
+        if (Advice is not null)
+        {
+            Members.Forget();
+            autopilot.Forget();
+            Advice = null;
+        }
+    }
+
+    /// <summary>What to propose now, or null.</summary>
+    public ProposedChange? Tick(RaftCore core, IReadOnlyList<PeerView> peers, MemberId self, long lastIndex, long now)
+    {
+        Members.Tick(self, peers, lastIndex, now);
+        AutopilotAdvice advice = autopilot.Tick(
+            core.Configuration,
+            isSettled: core.Configurations[^1].Index <= core.Commit && !core.Transferring
+        );
+        Advice = isOn ? advice.Reason : $"The autopilot is switched off. If it were on: {advice.Reason}";
+        return isOn && advice.Change is { } change ? new ProposedChange(change, advice.Reason) : null;
+    }
+}

@@ -1,0 +1,108 @@
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+
+namespace Loom.Raft.Host;
+
+/// <summary>Brings what the replica has answered to the callers that wait for it.</summary>
+internal static class CallCompletion
+{
+    /// <param name="effects">Of one step.</param>
+    /// <param name="history">Null: the responses to writes carry no times.</param>
+    /// <param name="now">The time of that step.</param>
+    public static void GiveAll(ReplicaEffects effects, EntryHistory? history = null, long now = 0)
+    {
+        foreach (ProposalCompletion completion in effects.Proposals)
+        {
+            Complete(completion, history, now);
+        }
+        foreach (ReadCompletion completion in effects.Reads)
+        {
+            Complete(completion);
+        }
+        foreach (TransferCompletion completion in effects.Transfers)
+        {
+            Complete(completion);
+        }
+        foreach (MembershipCompletion completion in effects.Changes)
+        {
+            Complete(completion);
+        }
+    }
+
+    private static void Complete(in ProposalCompletion completion, EntryHistory? history, long now)
+    {
+        ProposalRequest request = completion.Request;
+        Call<ProposalResult> call = (Call<ProposalResult>)request.Caller!;
+        if (completion.Succeeded)
+        {
+            ProposalResult result = completion.Result;
+            if (history is not null)
+            {
+                // The index of a deduplicated write is not that of the entry which applied it.
+                long term = result.Deduplicated ? 0 : history.TermOfApplied(result.Index);
+                result = result with { Times = new ProposalTimes(term, request.Began, request.FirstSent, now) };
+            }
+            call.Succeed(result);
+        }
+        else
+        {
+            RaftException error = CallErrors.Of(
+                completion.Error,
+                completion.Known,
+                completion.Id.Session == 0 ? null : $"id {completion.Id.Session}/{completion.Id.Sequence}"
+            );
+            error.Waited = history is null ? TimeSpan.Zero : TimeSpan.FromTicks((now - request.Began) / 100);
+            call.Fail(error);
+        }
+    }
+
+    private static void Complete(ReadCompletion completion)
+    {
+        Call<long> call = (Call<long>)completion.Request.Caller!;
+        if (completion.Succeeded)
+        {
+            call.Succeed(completion.Index);
+        }
+        else
+        {
+            call.Fail(CallErrors.Of(completion.Error, WriteOutcome.NotApplied));
+        }
+    }
+
+    private static void Complete(TransferCompletion completion)
+    {
+        Call<bool> call = (Call<bool>)completion.Request.Caller!;
+        if (completion.Error == 0)
+        {
+            call.Succeed(true);
+        }
+        else
+        {
+            call.Fail(CallErrors.Of(completion.Error, WriteOutcome.NotApplied));
+        }
+    }
+
+    private static void Complete(MembershipCompletion completion)
+    {
+        Call<bool> call = (Call<bool>)completion.Request.Caller!;
+        MembershipOutcome outcome = completion.Outcome;
+        if (outcome.Succeeded)
+        {
+            call.Succeed(true);
+        }
+        else if (outcome.Refusal != 0)
+        {
+            call.Fail(new MembershipRefusedException(outcome.Refusal, outcome.Reason));
+        }
+        else
+        {
+            call.Fail(CallErrors.Of(outcome.Error, KnownAfter(outcome.Error)));
+        }
+    }
+
+    /// <summary>A change that was refused at the door is not made. Any other may still be.</summary>
+    private static WriteOutcome KnownAfter(RaftErrorCode error) =>
+        error is RaftErrorCode.NoQuorum or RaftErrorCode.Overloaded or RaftErrorCode.Corruption
+            ? WriteOutcome.NotApplied
+            : WriteOutcome.Unknown;
+}

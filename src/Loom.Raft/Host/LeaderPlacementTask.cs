@@ -1,0 +1,37 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Diagnostics;
+using Loom.Raft.Replica;
+using Loom.Raft.Topology;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Raft.Host;
+
+/// <summary>Asks the <see cref="LeaderPlacement"/> while this member leads, and hands leadership over where it says so.</summary>
+internal sealed class LeaderPlacementTask(HostContext context, RunningReplica running, MemberHealth members)
+{
+    private readonly LeaderPlacement placement = new(
+        context.Options.PreferredDatacenters,
+        context.Settings.LeaderHealth.Ticks * 100,
+        members
+    );
+
+    /// <summary>This member does not lead.</summary>
+    public void Rest() => placement.Forget();
+
+    public void Tick()
+    {
+        RaftCore core = running.Replica.Core;
+        bool isSettled = !core.Configuration.IsJoint && core.Configurations[^1].Index <= core.Commit;
+        if (!isSettled || core.Transferring)
+        {
+            return;
+        }
+
+        BetterLeader? better = placement.Tick(core.Configuration, core.Hears, running.Replica.WriteOrigins);
+        if (better is not null)
+        {
+            context.Log.LogInformation(RaftEvents.LeadershipMoves, "Leadership moves: {Reason}", better.Reason);
+            context.Inbox.Post(new HandOver(better.Target));
+        }
+    }
+}

@@ -1,0 +1,127 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+
+namespace Loom.Raft.Replica;
+
+/// <summary>Puts the parts of a replica's status together.</summary>
+internal sealed class StatusBuilder(
+    ReplicaOptions options,
+    RaftCore core,
+    IReplicaLog log,
+    CallGate gate,
+    ApplyQueue applyQueue,
+    StateExchange exchange,
+    Checkpoints checkpoints,
+    ReplicaEffects effects
+)
+{
+    private readonly List<PeerView> peers = [];
+
+    /// <summary>Why the log waits for space, or null (S6).</summary>
+    public string? LogPause { get; set; }
+
+    /// <summary>Why the applier waits for space, or null (S6).</summary>
+    public string? ApplyPause { get; set; }
+
+    public RaftNodeStatus Capture()
+    {
+        core.Peers(peers);
+        PeerStatus[] rows = new PeerStatus[peers.Count];
+        for (int i = 0; i < rows.Length; i++)
+        {
+            long rtt = peers[i].RoundTripNanoseconds;
+            rows[i] = new PeerStatus(peers[i].Id, false, peers[i].Match, rtt == 0 ? double.NaN : rtt / 1e6, 0);
+        }
+
+        List<MemberId> missing = [];
+        core.MissingMembers(missing);
+        return new RaftNodeStatus
+        {
+            ClusterId = options.ClusterId,
+            MemberId = options.Id,
+            Role =
+                effects.Failure is not null ? NodeRole.Failed
+                : gate.IsStopped && core.Role != RaftRole.Leader ? NodeRole.Stopped
+                : RoleHere(),
+            Term = core.Term,
+            Leader = core.Leader,
+            LastIndex = log.LastIndex,
+            CommitIndex = core.Commit,
+            FeatureLevel = CommittedLevel(),
+            AppliedIndex = applyQueue.Applied,
+            ClusterTime = applyQueue.ClusterTime,
+            LogTime = core.ClusterTime,
+            ApplyHash = applyQueue.ApplyHash,
+            NoQuorum = gate.NoQuorum,
+            Failure = effects.Failure?.Message,
+            LogBytes = log.SizeBytes,
+            Peers = rows,
+            MissingMembers = missing,
+            MissingVoters = missing.FindAll(id => IsVoter(id) || core.Configuration.OutgoingVoters.Contains(id)),
+            CutLinks = core.Role == RaftRole.Leader ? CutLinks() : [],
+            CheckpointIndex = checkpoints.Index,
+            QuarantinedAt = exchange.QuarantinedAt,
+            StatesDifferAt = exchange.StatesDifferAt,
+            LogPause = LogPause,
+            ApplyPause = ApplyPause,
+        };
+    }
+
+    private int CommittedLevel()
+    {
+        IReadOnlyList<ConfigurationAt> all = core.Configurations;
+        int last = all.Count - 1;
+        while (last > 0 && all[last].Index > core.Commit)
+        {
+            last--;
+        }
+
+        return all[last].Configuration.FeatureLevel;
+    }
+
+    private bool IsVoter(MemberId id) => core.Configuration.Find(id)?.Role == MemberRole.Voter;
+
+    /// <summary>
+    /// A member says whom it hears by position in the configuration, so it must have that. One of an older version does
+    /// not say it.
+    /// </summary>
+    private CutLink[] CutLinks()
+    {
+        IReadOnlyList<Member> members = core.Configuration.Members;
+        List<CutLink> cuts = [];
+        foreach (PeerView peer in peers)
+        {
+            if (peer.Hears == 0)
+            {
+                continue;
+            }
+
+            for (int i = 0; i < members.Count; i++)
+            {
+                MemberId other = members[i].Id;
+                bool isCut = (peer.Hears & (1UL << i)) == 0 && other != peer.Id && other != options.Id;
+                if (isCut && IsVoter(peer.Id) && IsVoter(other))
+                {
+                    cuts.Add(peer.Id < other ? new CutLink(peer.Id, other) : new CutLink(other, peer.Id));
+                }
+            }
+        }
+
+        return cuts.Count == 0 ? [] : [.. cuts.Distinct()];
+    }
+
+    private NodeRole RoleHere() =>
+        core.Role switch
+        {
+            RaftRole.Leader => NodeRole.Leader,
+            RaftRole.Candidate or RaftRole.PreCandidate => NodeRole.Candidate,
+            _ => core.Configuration.Find(options.Id)?.Role switch
+            {
+                MemberRole.Standby or MemberRole.Suspended => NodeRole.Standby,
+                MemberRole.Voter => NodeRole.Follower,
+                // A newcomer is a learner that the leader has not taken in yet (E1).
+                _ => NodeRole.Learner,
+            },
+        };
+}

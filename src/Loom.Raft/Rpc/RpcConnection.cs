@@ -1,0 +1,62 @@
+using System.Net.Sockets;
+using Loom.Raft.Platform;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Rpc;
+
+/// <summary>One connection to one peer, made when it is needed, for one request at a time. It blocks its thread.</summary>
+internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDisposable
+{
+    private BulkConnection? connection;
+
+    /// <summary>Never throws. The token ends the connection: its late reply must not be taken for the next one.</summary>
+    public RpcResponse Call(RpcRequest request, CancellationToken cancellationToken)
+    {
+        using CancellationTokenRegistration hangUp = cancellationToken.Register(dialler.HangUp);
+        bool wasKept = connection is not null;
+        RpcResponse reply = TryOnce(request, cancellationToken);
+
+        // The peer may have restarted since the last request.
+        return connection is null && wasKept ? TryOnce(request, cancellationToken) : reply;
+    }
+
+    public void Dispose()
+    {
+        connection?.Dispose();
+        connection = null;
+    }
+
+    private RpcResponse TryOnce(RpcRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            connection ??= dialler.Dial(peer);
+            cancellationToken.ThrowIfCancellationRequested();
+            long sent = MonotonicClock.Nanoseconds;
+            request.Encode(connection.Begin());
+            connection.Send(FrameKind.RpcRequest);
+            (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(RpcResponse.MaxWireBytes);
+            return kind == FrameKind.RpcResponse
+                ? RpcResponse.Decode(body.Span) with
+                {
+                    RoundTrip = TimeSpan.FromTicks((MonotonicClock.Nanoseconds - sent) / 100),
+                }
+                : throw new WireException($"{kind} where a reply belongs");
+        }
+        catch (Exception e)
+        {
+            Dispose();
+            return cancellationToken.IsCancellationRequested ? RpcResponse.Late : RpcResponse.None(Describe(e));
+        }
+    }
+
+    private static string Describe(Exception e) =>
+        e switch
+        {
+            SocketException => $"cannot be reached: {e.Message}",
+            WireException when e.Message == ChannelHandshake.UnknownChannel(ChannelKind.Rpc) =>
+                "runs an older version of Loom, which answers no questions",
+            _ => $"did not answer: {e.Message}",
+        };
+}

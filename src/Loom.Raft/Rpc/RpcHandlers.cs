@@ -1,0 +1,140 @@
+using System.Net.Sockets;
+using Loom.Raft.Platform;
+using Loom.Raft.Transport;
+using RpcHandler = System.Func<
+    System.ReadOnlyMemory<byte>,
+    System.Threading.CancellationToken,
+    System.Threading.Tasks.ValueTask<byte[]>
+>;
+
+namespace Loom.Raft.Rpc;
+
+/// <summary>
+/// What this member answers, by topic. RpcHandlers run on the thread pool, and none of their faults reaches the replica.
+/// </summary>
+internal sealed class RpcHandlers
+{
+    /// <summary>
+    /// For each topic, so that one that hangs leaves the others alone. A further request is refused.
+    /// </summary>
+    public const int MaxRunning = 32;
+
+    private readonly Dictionary<string, Topic> topics = new(StringComparer.Ordinal);
+
+    public IDisposable Add(string name, RpcHandler response)
+    {
+        Topic topic = new(this, name, response);
+        lock (topics)
+        {
+            return topics.TryAdd(name, topic)
+                ? topic
+                : throw new InvalidOperationException(
+                    $"The topic '{name}' has an answerer on this member already. Dispose of that one first, or choose another topic."
+                );
+        }
+    }
+
+    /// <summary>Never throws, and ends with the request's timeout, whatever the handler does.</summary>
+    public async Task<RpcResponse> ReplyAsync(RpcRequest request, CancellationToken cancellationToken)
+    {
+        if (Find(request.Topic) is not { } topic)
+        {
+            return RpcResponse.None($"does not answer '{request.Topic}': it is starting, or runs another version");
+        }
+
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(request.Timeout);
+        try
+        {
+            return await topic.RunAsync(request.Bytes, timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            return RpcResponse.Late;
+        }
+    }
+
+    /// <summary>Answers one request after the other, on the connection's own thread, until the caller hangs up.</summary>
+    public void Serve(BulkConnection connection)
+    {
+        try
+        {
+            while (connection.Receive(RpcRequest.MaxWireBytes) is (FrameKind.RpcRequest, ReadOnlyMemory<byte> body))
+            {
+                RpcResponse reply = ReplyAsync(RpcRequest.Decode(body.Span), CancellationToken.None)
+                    .GetAwaiter()
+                    .GetResult();
+                reply.Encode(connection.Begin());
+                connection.Send(FrameKind.RpcResponse);
+            }
+        }
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
+        {
+            // The caller has no more requests, or has given up. It reports that itself.
+        }
+    }
+
+    private Topic? Find(string name)
+    {
+        lock (topics)
+        {
+            return topics.GetValueOrDefault(name);
+        }
+    }
+
+    private void Remove(string name, Topic topic)
+    {
+        lock (topics)
+        {
+            if (topics.GetValueOrDefault(name) == topic)
+            {
+                topics.Remove(name);
+            }
+        }
+    }
+
+    private sealed class Topic(RpcHandlers owner, string name, RpcHandler response) : IDisposable
+    {
+        private int running;
+
+        public Task<RpcResponse> RunAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+        {
+            if (Interlocked.Increment(ref running) <= MaxRunning)
+            {
+                return Task.Run(() => RespondAsync(request, cancellationToken), CancellationToken.None);
+            }
+
+            Interlocked.Decrement(ref running);
+            return Task.FromResult(RpcResponse.None($"is busy with {MaxRunning} other questions of '{name}'"));
+        }
+
+        public void Dispose() => owner.Remove(name, this);
+
+        private async Task<RpcResponse> RespondAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+        {
+            try
+            {
+                long began = MonotonicClock.Nanoseconds;
+                byte[] bytes = await response(request, cancellationToken).ConfigureAwait(false);
+                return bytes.Length <= RpcResponse.MaxBytes
+                    ? new RpcResponse(bytes)
+                    {
+                        RoundTrip = TimeSpan.FromTicks((MonotonicClock.Nanoseconds - began) / 100),
+                    }
+                    : RpcResponse.None(
+                        $"has an answer of {bytes.Length} bytes, and at most {RpcResponse.MaxBytes} are allowed"
+                    );
+            }
+            catch (Exception e)
+            {
+                return cancellationToken.IsCancellationRequested
+                    ? RpcResponse.Late
+                    : RpcResponse.None($"failed to answer: {e.Message}");
+            }
+            finally
+            {
+                Interlocked.Decrement(ref running);
+            }
+        }
+    }
+}

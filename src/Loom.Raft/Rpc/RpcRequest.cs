@@ -1,0 +1,35 @@
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Rpc;
+
+/// <summary>A request between members. On the wire: topic | timeout in ms u32 | bytes.</summary>
+/// <param name="Topic">Chooses the handler.</param>
+/// <param name="Bytes">The handler's own format.</param>
+/// <param name="Timeout">How long the caller waits.</param>
+internal sealed record RpcRequest(string Topic, ReadOnlyMemory<byte> Bytes, TimeSpan Timeout)
+{
+    public const int MaxTopic = 64;
+    public const int MaxBytes = 64 * 1024;
+    public const int MaxWireBytes = MaxBytes + MaxTopic + 12;
+
+    /// <summary>Less than <see cref="ChannelSettings.BulkSilenceLimit"/>, which would end the connection first.</summary>
+    public static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(15);
+
+    public void Encode(WireWriter writer)
+    {
+        writer.Text(Topic);
+        writer.UInt32((uint)Math.Ceiling(Timeout.TotalMilliseconds));
+        writer.Blob(Bytes.Span);
+    }
+
+    /// <exception cref="WireException">Not a request.</exception>
+    public static RpcRequest Decode(ReadOnlySpan<byte> body)
+    {
+        WireReader reader = new(body);
+        string topic = reader.Text(MaxTopic);
+        TimeSpan timeout = TimeSpan.FromMilliseconds(Math.Min(reader.UInt32(), MaxTimeout.TotalMilliseconds));
+        byte[] bytes = reader.Blob().ToArray();
+        reader.End();
+        return new RpcRequest(topic, bytes, timeout);
+    }
+}

@@ -1,0 +1,37 @@
+using Loom.Raft.Options;
+using Loom.Raft.Tls;
+using Loom.Server.Configuration;
+using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
+
+namespace Loom.Server.Hosting;
+
+/// <summary>What a node tells the doctor of its client port.</summary>
+internal static class NodePortReport
+{
+    /// <summary>Each setting is named here on purpose: bug reports carry them, so no secret may be among them.</summary>
+    public static PortReport Of(ServeSettings settings) =>
+        new()
+        {
+            OpenUrls = OpenClientPort.OpenUrls(settings.ListenClientUrls, settings.ClientTls),
+            Certificates = CertificateReport.Read("client", settings.ClientTls),
+            Settings = new SortedDictionary<string, string>(StringComparer.Ordinal)
+            {
+                ["listen-client-urls"] = string.Join(',', settings.ListenClientUrls),
+                ["listen-metrics-urls"] = string.Join(',', settings.ListenMetricsUrls),
+                ["max-request-bytes"] = OptionText.Count(settings.Limits.MaxRequestBytes),
+                ["answer-memory-bytes"] = OptionText.Count(settings.Limits.ResponseMemoryBytes),
+                ["max-concurrent-streams"] = OptionText.Count(settings.MaxConcurrentStreams),
+                ["grpc-keepalive-interval"] = OptionText.Duration(settings.KeepAliveInterval),
+                ["grpc-keepalive-timeout"] = OptionText.Duration(settings.KeepAliveTimeout),
+                ["enable-grpc-gateway"] = Switch(settings.EnableGateway),
+                ["client-cert-auth"] = Switch(settings.ClientTls is { } tls && TlsCheck.AsksForCertificate(tls)),
+                ["cors"] = string.Join(',', settings.Cors),
+                ["host-whitelist"] = string.Join(',', settings.HostWhitelist),
+                ["auth-token"] = settings.SignedTokens is null ? "simple" : "jwt",
+                ["log-level"] = settings.LogLevel.ToString(),
+            },
+        };
+
+    private static string Switch(bool isOn) => isOn ? "true" : "false";
+}

@@ -1,0 +1,61 @@
+using Loom.Store.Diagnostics;
+
+namespace Loom.Store.Inspection;
+
+/// <summary>What one member has gathered from all members.</summary>
+internal sealed record ClusterReport
+{
+    /// <summary>In hexadecimal.</summary>
+    public string ClusterId { get; set; } = "";
+
+    /// <summary>The name of the member that gathered them.</summary>
+    public string AskedMember { get; set; } = "";
+
+    /// <summary>A commit needs voters of two datacenters.</summary>
+    public bool NeedsTwoDatacenters { get; set; }
+
+    /// <summary>Every member of the configuration, whether it answered or not.</summary>
+    public IReadOnlyList<ExaminedMember> Members { get; set; } = [];
+}
+
+/// <summary>A member as the configuration has it, and its responses.</summary>
+internal sealed record ExaminedMember
+{
+    /// <summary>In hexadecimal.</summary>
+    public string Id { get; set; } = "";
+
+    /// <summary>Its id, while it has no name.</summary>
+    public string Name { get; set; } = "";
+
+    public string Datacenter { get; set; } = "";
+
+    /// <summary>What it is for: voter, standby, learner, joining, suspended or witness.</summary>
+    public string Role { get; set; } = "";
+
+    public IReadOnlyList<string> PeerUrls { get; set; } = [];
+
+    public IReadOnlyList<string> ClientUrls { get; set; } = [];
+
+    /// <summary>The member that gathered the facts still got this one's pings at the end.</summary>
+    public bool IsHeard { get; set; }
+
+    /// <summary>Null: it gave none; <see cref="Problem"/> says why.</summary>
+    public MemberReport? Facts { get; set; }
+
+    public string? Problem { get; set; }
+
+    /// <summary>Null: it has no client port, or gave no response.</summary>
+    public PortReport? Port { get; set; }
+}
+
+/// <summary>What a member knows of its client port.</summary>
+internal sealed record PortReport
+{
+    /// <summary>Addresses that other machines reach without a certificate.</summary>
+    public IReadOnlyList<string> OpenUrls { get; set; } = [];
+
+    public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
+
+    /// <summary>By the names of the flags.</summary>
+    public SortedDictionary<string, string> Settings { get; set; } = [];
+}

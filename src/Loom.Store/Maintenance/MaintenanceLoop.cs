@@ -1,0 +1,450 @@
+using System.Globalization;
+using Loom.Raft;
+using Loom.Store.Apply;
+using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
+using Loom.Store.State;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>
+/// What a replica does by time and not because of a call: looks at space, compacts, ends leases, and keeps the table of
+/// tokens. The decisions are <see cref="SpaceTask"/>'s, <see cref="AutoCompaction"/>'s and <see cref="LeaseTask"/>'s;
+/// this gives them a clock and a disk, four times a second, and proposes what they ask for: one proposal of each at a
+/// time, so that a cluster without a quorum is not flooded. A member that has nothing to do looks once a second.
+/// It is at the edge, beside the facade: nothing below it knows of timers or tasks (T2).
+/// </summary>
+internal sealed class MaintenanceLoop : IAsyncDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LongestInterval = TimeSpan.FromSeconds(1);
+    private const long QuietMilliseconds = 3000;
+    private const long RetryMilliseconds = 1000;
+
+    private readonly IRaftNode node;
+    private readonly LoomStateMachine machine;
+    private readonly Func<Command, CancellationToken, ValueTask<ProposalResult>> propose;
+    private readonly Func<long>? freeBytes;
+    private readonly TimeProvider time;
+    private readonly ILogger log;
+    private readonly SpaceTask space;
+    private readonly AutoCompaction compaction;
+    private readonly QuotaHistory history;
+    private readonly LeaseExpiry leases;
+    private readonly TokenTask tokens;
+    private readonly Lock gate = new();
+    private readonly CancellationTokenSource closing = new();
+
+    // Still asked for by calls that are under way when this has ended.
+    private readonly CancellationToken ending;
+    private readonly Task looking;
+    private Task spacing = Task.CompletedTask;
+    private Task compacting = Task.CompletedTask;
+    private Task raising = Task.CompletedTask;
+    private Task accusing = Task.CompletedTask;
+    private long applied;
+    private long appliedAt;
+    private long accuseAt;
+    private long spaceRetryAt;
+    private bool saidLow;
+    private volatile string? refusal;
+    private long free = -1;
+
+    /// <param name="node">The replica.</param>
+    /// <param name="machine">Its state.</param>
+    /// <param name="options">Quota, watermark, retention.</param>
+    /// <param name="propose">Proposes a command, past the checks that these tasks feed.</param>
+    /// <param name="freeBytes">Free bytes of the data directory's file system; null: there is none.</param>
+    /// <param name="time">The host's clock.</param>
+    /// <param name="log">Each change of what is refused, once.</param>
+    public MaintenanceLoop(
+        IRaftNode node,
+        LoomStateMachine machine,
+        LoomOptions options,
+        Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
+        Func<long>? freeBytes,
+        TimeProvider time,
+        ILogger log
+    )
+    {
+        this.node = node;
+        this.machine = machine;
+        this.propose = propose;
+        this.freeBytes = freeBytes;
+        this.time = time;
+        this.log = log;
+        QuotaBytes = options.EffectiveQuotaBytes;
+        space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
+        compaction = new AutoCompaction(options.AutoCompactionPeriod, options.AutoCompactionRevisions);
+        history = new QuotaHistory(machine, QuotaBytes, space.ClearBelowBytes, propose, log);
+        leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
+        tokens = new TokenTask(
+            machine,
+            options.AuthTokenTimeToLive,
+            propose,
+            async stop => await node.ReadBarrierAsync(stop).ConfigureAwait(false),
+            log
+        );
+        Notes = new AuditNotes(node, propose, time);
+        ending = closing.Token;
+
+        // Tokens want six looks in their time to live.
+        long quietTicks = Math.Clamp(options.AuthTokenTimeToLive.Ticks / 6, Interval.Ticks, LongestInterval.Ticks);
+        looking = TickAsync(TimeSpan.FromTicks(quietTicks), ending);
+    }
+
+    /// <summary>Acts for the audit feed, on their way to the log.</summary>
+    public AuditNotes Notes { get; }
+
+    /// <summary>Most bytes of state; 0: no quota.</summary>
+    public long QuotaBytes { get; }
+
+    /// <summary>Free bytes of the data directory's file system at the last look; -1: not known.</summary>
+    public long FreeBytes => Volatile.Read(ref free);
+
+    /// <summary>Why puts are refused on this member for the sake of disks, or null. Any thread.</summary>
+    public string? Refusal => refusal;
+
+    /// <summary>Cluster time as well as this member can tell it, ns. Any thread.</summary>
+    public long ClusterTime => leases.ClusterTime(Now, node.Status);
+
+    /// <summary>Whether a put of this cost would pass the quota. Any thread.</summary>
+    public bool FitsQuota(long cost) => QuotaBytes <= 0 || machine.Current.Sizes.InUseBytes + cost < QuotaBytes;
+
+    /// <summary>
+    /// Whether a put of this cost passes the quota once history has made room. Any thread.
+    /// </summary>
+    public async ValueTask<bool> MakeRoomAsync(long cost)
+    {
+        await history.MakeRoomAsync(dropsYoung: false, ending).ConfigureAwait(false);
+        if (!FitsQuota(cost))
+        {
+            await history.MakeRoomAsync(dropsYoung: true, ending).ConfigureAwait(false);
+        }
+
+        return FitsQuota(cost);
+    }
+
+    /// <summary>
+    /// A put was refused by the quota: the alarm is raised for this member, once for all who ask; unless it would clear
+    /// itself at once, because only this put is too large for what is left.
+    /// Completes when it is raised, or cannot be for now.
+    /// </summary>
+    public Task RaiseQuotaAlarmAsync()
+    {
+        lock (gate)
+        {
+            if (raising.IsCompleted)
+            {
+                bool isDue =
+                    !machine.Current.Alarms.Has(AlarmKind.NoSpace)
+                    && machine.Current.Sizes.InUseBytes >= space.ClearBelowBytes
+                    && !closing.IsCancellationRequested;
+                raising = isDue ? RaiseAsync() : Task.CompletedTask;
+            }
+
+            return raising;
+        }
+    }
+
+    /// <summary>Ends what runs. Proposals under way may still be applied.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await closing.CancelAsync().ConfigureAwait(false);
+        await looking.ConfigureAwait(false);
+        Task last;
+        lock (gate)
+        {
+            last = raising;
+        }
+
+        await Task.WhenAll(
+                spacing,
+                compacting,
+                accusing,
+                history.UnderWay,
+                leases.UnderWay,
+                tokens.UnderWay,
+                Notes.UnderWay,
+                last
+            )
+            .ConfigureAwait(false);
+        closing.Dispose();
+    }
+
+    private async Task TickAsync(TimeSpan quietInterval, CancellationToken stop)
+    {
+        try
+        {
+            using PeriodicTimer timer = new(Interval, time);
+            do
+            {
+                RaftNodeStatus raft = node.Status;
+                Tick(raft, stop);
+                TimeSpan interval = IsQuiet(raft) ? quietInterval : Interval;
+                if (timer.Period != interval)
+                {
+                    timer.Period = interval;
+                }
+            } while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false));
+        }
+        catch (OperationCanceledException) { }
+#pragma warning disable CA1031 // Whatever it is: the replica goes on, and its operator must know what it does no more.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            log.LogCritical(
+                StoreEvents.MaintenanceFailed,
+                exception,
+                "Looking after space, history and leases has ended on this member: alarms are no longer raised or cleared, history is not compacted by itself, and while it leads no lease ends. Restart it."
+            );
+        }
+    }
+
+    /// <summary>
+    /// Nothing has been applied for some seconds, and no lease can become due. The looks would be half of what such a
+    /// member does.
+    /// </summary>
+    private bool IsQuiet(RaftNodeStatus raft)
+    {
+        if (raft.AppliedIndex != applied)
+        {
+            (applied, appliedAt) = (raft.AppliedIndex, Now);
+        }
+
+        return applied > 0 && Now - appliedAt >= QuietMilliseconds && machine.Current.Leases == 0;
+    }
+
+    private void Tick(RaftNodeStatus raft, CancellationToken stop)
+    {
+        long now = Now;
+        bool runs = raft.Failure is null && raft.ClusterId != 0;
+        tokens.Tick(now, raft, stop);
+        if (!runs)
+        {
+            return;
+        }
+
+        Notes.Tick(raft, stop);
+        StateGeneration state = machine.Current;
+        bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum;
+        history.Tick(now, leads, stop);
+        CheckSpace(now, raft, state, leads, stop);
+        leases.Tick(now, raft, leads, stop);
+        if (
+            leads
+            && raft.StatesDifferAt > 0
+            && accusing.IsCompleted
+            && now >= accuseAt
+            && !state.Alarms.Has(AlarmKind.Corrupt)
+        )
+        {
+            accuseAt = now + RetryMilliseconds;
+            accusing = AccuseAsync(raft, stop);
+        }
+
+        if (
+            compacting.IsCompleted
+            && compaction.Tick(now, leads, state.Revision, state.CompactRevision) is > 0 and long revision
+        )
+        {
+            compacting = CompactAsync(revision, stop);
+        }
+    }
+
+    private void CheckSpace(long now, RaftNodeStatus raft, StateGeneration state, bool leads, CancellationToken stop)
+    {
+        long bytes = ReadFreeBytes();
+        Volatile.Write(ref free, bytes == long.MaxValue ? -1 : bytes);
+        SpaceOrders orders = space.Tick(
+            new SpaceView
+            {
+                Self = raft.MemberId,
+                Leads = leads,
+                Configuration = node.Configuration,
+                Peers = raft.Peers,
+                Alarms = state.Alarms,
+                InUseBytes = state.Sizes.InUseBytes,
+                MakesRoom = !history.UnderWay.IsCompleted,
+                FreeBytes = bytes,
+                Pause = raft.LogPause ?? raft.ApplyPause,
+            }
+        );
+        if (orders.Refusal != refusal)
+        {
+            Log(orders.Refusal, bytes);
+            refusal = orders.Refusal;
+        }
+
+        saidLow &= !orders.HandOverTo.IsNone;
+        if (spacing.IsCompleted && now >= spaceRetryAt && (orders.Alarms.Count > 0 || !orders.HandOverTo.IsNone))
+        {
+            spacing = CarryOutAsync(orders, stop);
+        }
+    }
+
+    private long Now => (long)time.GetElapsedTime(0).TotalMilliseconds;
+
+    private long ReadFreeBytes()
+    {
+        try
+        {
+            return freeBytes?.Invoke() ?? long.MaxValue;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            // What is not known is not low: the log and the records say by themselves when there is no space.
+            return long.MaxValue;
+        }
+    }
+
+    private async Task CarryOutAsync(SpaceOrders orders, CancellationToken stop)
+    {
+        // First others lead: with the lead goes what is proposed here.
+        if (!orders.HandOverTo.IsNone)
+        {
+            LogLowSpace();
+            await TryAsync(async () =>
+                    await node.TransferLeadershipAsync(orders.HandOverTo, stop).ConfigureAwait(false)
+                )
+                .ConfigureAwait(false);
+        }
+
+        foreach (AlarmCommand command in orders.Alarms)
+        {
+            if (await TryAsync(async () => await propose(command, stop).ConfigureAwait(false)).ConfigureAwait(false))
+            {
+                Log(command);
+            }
+        }
+
+        // Raised or not, the table or the next look says so; what cannot be done now is tried again, not at every look.
+        spaceRetryAt = Now + RetryMilliseconds;
+    }
+
+    /// <summary>Once, however often the others do not take over.</summary>
+    private void LogLowSpace()
+    {
+        if (!saidLow)
+        {
+            saidLow = true;
+            log.LogWarning(
+                StoreEvents.LeaderDiskLow,
+                "The disk of this leader is low ({Free} bytes free): another member becomes the leader. Free space on that disk",
+                FreeBytes
+            );
+        }
+    }
+
+    private async Task RaiseAsync()
+    {
+        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.NoSpace, node.Status.MemberId, IsAutomatic: true));
+        if (await TryAsync(async () => await propose(command, ending).ConfigureAwait(false)).ConfigureAwait(false))
+        {
+            Log(command);
+        }
+    }
+
+    /// <summary>
+    /// S5: it is unknown whose state is right. So nothing more is built on any member's state until an operator has
+    /// decided.
+    /// </summary>
+    private async Task AccuseAsync(RaftNodeStatus raft, CancellationToken stop)
+    {
+        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.Corrupt, raft.MemberId, IsAutomatic: false));
+        if (await TryAsync(async () => await propose(command, stop).ConfigureAwait(false)).ConfigureAwait(false))
+        {
+            log.LogCritical(
+                StoreEvents.NoMajorityAgrees,
+                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: etcdctl endpoint hashkv --cluster. One at a time, delete the data directory of a wrong member and start it again. Then: etcdctl alarm disarm",
+                raft.StatesDifferAt
+            );
+        }
+    }
+
+    private async Task CompactAsync(long revision, CancellationToken stop)
+    {
+        bool refused = false;
+        bool done = await TryAsync(async () =>
+            {
+                try
+                {
+                    await propose(new CompactCommand(revision), stop).ConfigureAwait(false);
+                }
+                catch (LoomException exception) when (exception.Code == LoomErrorCode.Compacted)
+                {
+                    // Another caller has compacted as far already.
+                    refused = true;
+                }
+            })
+            .ConfigureAwait(false);
+        if (done)
+        {
+            compaction.Done(Now);
+        }
+
+        if (done && !refused)
+        {
+            log.LogInformation(
+                StoreEvents.Compacted,
+                "History up to revision {Revision} is compacted (automatic)",
+                revision
+            );
+        }
+    }
+
+    /// <summary>False: not now. Who closes, or has no quorum, is told so by others; it is tried again.</summary>
+    private async Task<bool> TryAsync(Func<Task> act)
+    {
+        try
+        {
+            await act().ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
+        {
+            log.LogDebug(StoreEvents.MaintenanceRetried, exception, "A duty was not done, and will be tried again");
+            return false;
+        }
+    }
+
+    private void Log(string? why, long bytes)
+    {
+        if (why is null)
+        {
+            log.LogInformation(StoreEvents.PutsAccepted, "Puts are taken again: there is space");
+        }
+        else
+        {
+            log.LogWarning(
+                StoreEvents.PutsRefused,
+                "Puts are refused here: {Why} ({Free} bytes are free here). Free space on that disk; puts then work again",
+                why,
+                bytes == long.MaxValue ? "?" : bytes.ToString(CultureInfo.InvariantCulture)
+            );
+        }
+    }
+
+    private void Log(AlarmCommand command)
+    {
+        Alarm alarm = command.Alarm;
+        string whose = node.Configuration.Find(alarm.Member)?.Name ?? alarm.Member.ToString();
+        if (command.Raises)
+        {
+            log.LogWarning(
+                StoreEvents.AlarmRaised,
+                "Alarm {Kind} of {Member} is raised (state {InUse} bytes, quota {Quota}, {Free} bytes free)",
+                alarm.Kind,
+                whose,
+                machine.Current.Sizes.InUseBytes,
+                QuotaBytes,
+                FreeBytes
+            );
+        }
+        else
+        {
+            log.LogInformation(StoreEvents.AlarmOver, "Alarm {Kind} of {Member} is over", alarm.Kind, whose);
+        }
+    }
+}

@@ -1,0 +1,251 @@
+using System.Globalization;
+using Loom.Raft;
+
+namespace Loom.Store.Model;
+
+/// <summary>Faults of the node → exceptions of the store: code, cause, outcome, fix, in that order.</summary>
+internal static class NodeErrors
+{
+    /// <summary>
+    /// A caller that cancelled gets the exception that .NET callers expect; of a write it says that the outcome is
+    /// unknown.
+    /// </summary>
+    public static Exception Translate(RaftException exception, bool isWrite, CancellationToken cancellationToken)
+    {
+        if (exception.Code == RaftErrorCode.DeadlineExceeded && cancellationToken.IsCancellationRequested)
+        {
+            string what =
+                !isWrite ? "The call was cancelled."
+                : exception.Outcome == WriteOutcome.NotApplied ? "The call was cancelled. Nothing was applied."
+                : "The call was cancelled; the write may still be applied.";
+            return new OperationCanceledException(what, exception, cancellationToken);
+        }
+
+        if (exception is MembershipRefusedException refused)
+        {
+            return new MembershipException(
+                refused.Refusal,
+                $"The cluster keeps its members as they are: {refused.Message}.",
+                refused
+            );
+        }
+
+        LoomErrorCode code = exception.Code switch
+        {
+            RaftErrorCode.NoQuorum => LoomErrorCode.NoQuorum,
+            RaftErrorCode.Overloaded => LoomErrorCode.Overloaded,
+            RaftErrorCode.DeadlineExceeded => LoomErrorCode.DeadlineExceeded,
+            RaftErrorCode.Stopped => LoomErrorCode.Stopped,
+            RaftErrorCode.Failed => LoomErrorCode.Failed,
+            RaftErrorCode.LeaderChanged => LoomErrorCode.LeaderChanged,
+            RaftErrorCode.TooLarge => LoomErrorCode.RequestTooLarge,
+            RaftErrorCode.BadTransferTarget => LoomErrorCode.BadMember,
+            RaftErrorCode.CannotOpen => LoomErrorCode.CannotOpen,
+            RaftErrorCode.NotLeader => LoomErrorCode.NotLeader,
+            RaftErrorCode.Corruption => LoomErrorCode.Corruption,
+            RaftErrorCode.NoSpace => LoomErrorCode.NoSpace,
+            _ => LoomErrorCode.Failed,
+        };
+        bool unknown = isWrite && exception.Outcome == WriteOutcome.Unknown;
+        string outcome =
+            !isWrite ? ""
+            : unknown ? " Outcome of this write: unknown."
+            : " Outcome of this write: not applied.";
+        string message = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{exception.Message.TrimEnd('.')}.{outcome} {Fix(code, isWrite)}"
+            )
+            .TrimEnd();
+        return unknown
+            ? new OutcomeUnknownException(code, message, exception)
+            : new LoomException(code, message, WriteOutcome.NotApplied, exception);
+    }
+
+    public static LoomException TooLarge(int bytes, int limit) =>
+        new(
+            LoomErrorCode.RequestTooLarge,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
+            )
+        );
+
+    /// <param name="names">The members that hold the request up.</param>
+    /// <param name="isKnown">They run an older version. False: they are not connected, so they may.</param>
+    /// <param name="what">What an older version does not read.</param>
+    public static LoomException OlderMember(IReadOnlyList<string> names, bool isKnown, string what)
+    {
+        string who = names.Count == 0 ? "a member" : string.Join(", ", names);
+        string state = (isKnown, names.Count) switch
+        {
+            (true, > 1) => "run an older version of Loom, which does",
+            (true, _) => "runs an older version of Loom, which does",
+            (_, > 1) => "are not connected, and may run an older version of Loom. It does",
+            _ => "is not connected, and may run an older version of Loom. It does",
+        };
+        return new(
+            LoomErrorCode.OlderMember,
+            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, or split the request."
+        );
+    }
+
+    public static LoomException TooMuchWork(long keys, long bytes) =>
+        new(
+            LoomErrorCode.TooMuchWork,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"all writes wait while a transaction, or a delete that returns its previous pairs, is applied. This one looks at more than {keys:N0} keys, or reads more than {bytes >> 20} MiB of values. Nothing was applied. {Fix(LoomErrorCode.TooMuchWork)}"
+            )
+        );
+
+    public static ResponseTooLargeException ResponseTooLarge(long bytes, long limit) =>
+        new(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"the answer takes about {bytes:N0} bytes of memory, and the caller allows {limit:N0}. {Fix(LoomErrorCode.ResponseTooLarge)}"
+            ),
+            bytes
+        );
+
+    public static LoomException TooManyWaiters(int limit) =>
+        new(
+            LoomErrorCode.Overloaded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{limit} reads are already waiting for a revision on this member. Try again after a moment, or ask another member."
+            )
+        );
+
+    public static LoomException TooManyHashes(int limit) =>
+        new(
+            LoomErrorCode.Overloaded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{limit} calls are already waiting for a hash of the history on this member. Try again after a moment."
+            )
+        );
+
+    public static LoomException TooManyRenewals(int limit) =>
+        new(
+            LoomErrorCode.Overloaded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{limit} leases are already waiting for their renewal on this member. Nothing was applied. Try again after a moment, or ask another member."
+            )
+        );
+
+    public static LoomException TooManyPasswords(int limit) =>
+        new(
+            LoomErrorCode.Overloaded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"Too many logins at once: {limit} are already waiting on this member. Nothing was applied. Try again after a moment. Clients should keep their token instead of logging in for every call."
+            )
+        );
+
+    public static LoomException LongPassword(int limit) =>
+        new(
+            LoomErrorCode.InvalidRequest,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The password is longer than {limit} bytes. Nothing was applied. Choose a shorter one."
+            )
+        );
+
+    public static LoomException QuotaReached(long bytes, long cost, long quota) =>
+        new(
+            LoomErrorCode.NoSpace,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes)."
+            )
+        );
+
+    public static LoomException NoRoomForJobs(long bytes, long quota) =>
+        new(
+            LoomErrorCode.NoSpace,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
+            )
+        );
+
+    public static LoomException NoDisk(string why) =>
+        new(
+            LoomErrorCode.NoSpace,
+            $"{why}. Outcome of this write: not applied. Free space on that disk; puts then work again."
+        );
+
+    public static LoomException RevisionNotReached(long revision, long current, TimeSpan timeout) =>
+        new(
+            LoomErrorCode.DeadlineExceeded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"This member is at revision {current} and did not reach {revision} within {timeout.TotalSeconds} s. See with loom status whether it is connected, or ask another member."
+            )
+        );
+
+    public static LoomException OfBackup(string path, RaftException exception)
+    {
+        LoomErrorCode code =
+            exception.Code == RaftErrorCode.CannotOpen ? LoomErrorCode.CannotOpen : LoomErrorCode.Corruption;
+        return new LoomException(
+            code,
+            string.Create(CultureInfo.InvariantCulture, $"{path}: {exception.Message} Nothing was changed."),
+            WriteOutcome.NotApplied,
+            exception
+        );
+    }
+
+    public static LoomException TargetExists(string path) =>
+        new(
+            LoomErrorCode.TargetExists,
+            $"{path} exists already. Nothing was changed. Choose another name, or move it away."
+        );
+
+    public static LoomException Condemned() =>
+        new(
+            LoomErrorCode.Corruption,
+            "The data of this member differs from that of the majority, so it serves none of it. It is copying the right data from another member. Ask another member until then."
+        );
+
+    public static LoomException BadBump(long bump, long revision) =>
+        new(
+            LoomErrorCode.InvalidRequest,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"the revision {revision} cannot be raised by {bump}. Nothing was changed. Raise it by 0 or more; the default is {LoomBackup.DefaultRevisionBump}."
+            )
+        );
+
+    public static LoomException Closed() =>
+        new(LoomErrorCode.Stopped, $"The store is closed. Nothing was applied. {Fix(LoomErrorCode.Stopped)}");
+
+    public static ObjectDisposedException Disposed() =>
+        new(
+            "LoomStore",
+            "The store was disposed of, or its host has stopped. It takes no new call. End the work that uses the store first, or open the store again."
+        );
+
+    public static LoomException NotOpen() =>
+        new(
+            LoomErrorCode.Stopped,
+            "The store is not open yet. Nothing was applied. The host opens it when it starts, so do not call it from a constructor or before app.Run(). If the host has started, another process still holds the data directory: try again, or wait until loom-ready is healthy."
+        );
+
+    private static string Fix(LoomErrorCode code, bool isWrite) =>
+        code switch
+        {
+            LoomErrorCode.DeadlineExceeded when !isWrite =>
+                "Try again; see with loom status whether members are missing.",
+
+            // The node's own message says what to do.
+            LoomErrorCode.RequestTooLarge
+            or LoomErrorCode.CannotOpen
+            or LoomErrorCode.Corruption
+            or LoomErrorCode.NoSpace => "",
+            _ => Fix(code),
+        };
+
+    private static string Fix(LoomErrorCode code) => LoomError.Find(code)!.Fix;
+}

@@ -1,0 +1,64 @@
+using Loom.Store.Commands;
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.Rules;
+
+/// <summary>
+/// What a write will answer with, about: previous pairs and ranges, of both branches, by the sizes that the index knows
+/// (<see cref="RangeWeight"/>). No record is read.
+/// </summary>
+internal static class WriteResponseSize
+{
+    /// <summary>What the caller allows; 0: anything.</summary>
+    public static long MostOf(Command command) =>
+        command switch
+        {
+            TransactionCommand transaction => transaction.Transaction.MaxBytes,
+            DeleteCommand delete => delete.Delete.MaxBytes,
+            PutCommand
+            or CompactCommand
+            or LeaseGrantCommand
+            or LeaseRevokeCommand
+            or LeaseRenewCommand
+            or LeaseExpireCommand
+            or AlarmCommand
+            or AuthCommand
+            or AuthenticateCommand
+            or AuditNoteCommand
+            or TokenUseCommand => 0,
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+
+    /// <summary>Only of a command that <see cref="MostOf"/> gives a limit.</summary>
+    public static long Weigh(Command command, in ReadView state) =>
+        command switch
+        {
+            TransactionCommand transaction => Weigh(transaction.Transaction, state),
+            DeleteCommand delete => Weigh(delete.Delete, state),
+            _ => throw new ArgumentOutOfRangeException(nameof(command)),
+        };
+
+    private static long Weigh(Transaction transaction, in ReadView state) =>
+        Weigh(transaction.Success, state) + Weigh(transaction.Failure, state);
+
+    private static long Weigh(IReadOnlyList<Operation> operations, in ReadView state)
+    {
+        long bytes = 0;
+        foreach (Operation operation in operations)
+        {
+            bytes += Weigh(operation, state);
+        }
+
+        return bytes;
+    }
+
+    private static long Weigh(Operation operation, in ReadView state) =>
+        operation switch
+        {
+            PutOperation put => put.PreviousValue ? RangeWeight.Of(new RangeQuery(KeyRange.Single(put.Key)), state) : 0,
+            DeleteOperation delete => delete.PreviousValues ? RangeWeight.Of(new RangeQuery(delete.Range), state) : 0,
+            RangeOperation range => RangeWeight.Of(range.Query, state),
+            NestedOperation nested => Weigh(nested.Transaction, state),
+            _ => throw new ArgumentOutOfRangeException(nameof(operation)),
+        };
+}

@@ -1,0 +1,42 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Storage;
+
+/// <summary>
+/// The first failure of a device or of FASTER ends the replica: FASTER only logs such errors, never repeats a failed
+/// page, and would serve what is not there.
+/// From the first report on every call of the store throws it.
+/// </summary>
+internal sealed class RecordErrors(Action<Exception>? onError)
+{
+    private Exception? first;
+    private volatile bool closed;
+
+    public bool Any => Volatile.Read(ref first) is not null;
+
+    public void Report(Exception exception)
+    {
+        if (Interlocked.CompareExchange(ref first, exception, null) is null && !closed)
+        {
+            onError?.Invoke(exception);
+        }
+    }
+
+    /// <summary>The store closes. What fails from here on fails because of that, and raises no alarm.</summary>
+    public void Close() => closed = true;
+
+    public void ThrowIfAny()
+    {
+        if (Volatile.Read(ref first) is { } exception)
+        {
+            throw closed
+                ? NodeErrors.Closed()
+                : new LoomException(
+                    LoomErrorCode.Failed,
+                    $"The record store of this replica failed and serves nothing more: {exception.Message}",
+                    Raft.WriteOutcome.Unknown,
+                    exception
+                );
+        }
+    }
+}

@@ -1,0 +1,82 @@
+using System.Globalization;
+using Loom.Raft;
+
+namespace Loom.Store.Typed;
+
+/// <summary>Faults of typed records: code, cause, outcome, fix, in that order.</summary>
+internal static class TypedErrors
+{
+    public static LoomException Taken(string index, string key, string owner) =>
+        new(
+            LoomErrorCode.UniqueViolation,
+            $"The record {KeyText.Show(key)} needs a value of the unique index '{index}' that the record {KeyText.Show(owner)} has. Nothing was applied. Choose another value, or change that record first."
+        );
+
+    public static LoomException Conflict(string key, int attempts) =>
+        new(
+            LoomErrorCode.Conflict,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
+            )
+        );
+
+    public static LoomException AlwaysCompacted() =>
+        new(
+            LoomErrorCode.Conflict,
+            "In each run of the transaction's function, a compaction removed the revision that it read. Nothing was applied. Make the function faster, or keep more history."
+        );
+
+    public static LoomException Overtaken(string key) =>
+        new(
+            LoomErrorCode.Conflict,
+            $"The shared lease of a put to {KeyText.Show(key)} had ended, and this process has sent a later write of that key. The put was not applied. Put the value again if it is still the newest."
+        );
+
+    public static LoomException Unreadable(string key, Type type, Exception inner) =>
+        new(
+            LoomErrorCode.UnreadableRecord,
+            $"The record {KeyText.Show(key)} cannot be read as {type.Name}: {inner.Message.TrimEnd('.')}. Nothing was applied. Read it with the type and serializer that wrote it, or replace it.",
+            WriteOutcome.NotApplied,
+            inner
+        );
+
+    public static LoomException ChunksMissing(string key) =>
+        new(
+            LoomErrorCode.UnreadableRecord,
+            $"Chunks of the record {KeyText.Show(key)} are missing: they were changed without the map. Nothing was applied. Put the record again, or delete it."
+        );
+
+    public static LoomException QueueFull(string key, int callers) =>
+        new(
+            LoomErrorCode.Overloaded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{callers:N0} callers of this process wait to change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+            )
+        );
+
+    public static LoomException NoTurn(string key) =>
+        new(
+            LoomErrorCode.Overloaded,
+            $"This call waited too long behind other callers of this process that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+        );
+
+    public static LoomException TooLarge(string key, int bytes, long most, string fix) =>
+        new(
+            LoomErrorCode.RequestTooLarge,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The value of {KeyText.Show(key)} has {bytes:N0} bytes, and at most {most:N0} are accepted. Nothing was applied. {fix}"
+            )
+        );
+
+    /// <summary>A step before the write failed. Whatever became of that step, the write itself was never sent.</summary>
+    public static LoomException NotSent(string step, LoomException inner) =>
+        new(
+            inner.Code,
+            $"The cluster did not confirm {step}. Outcome of this write: not applied. Try again.",
+            WriteOutcome.NotApplied,
+            inner
+        );
+}

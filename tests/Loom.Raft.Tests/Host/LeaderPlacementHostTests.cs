@@ -1,0 +1,28 @@
+using NUnit.Framework;
+
+namespace Loom.Raft.Tests.Host;
+
+/// <summary>E8 with real nodes: the leader goes where it is preferred, and no write fails by that.</summary>
+[Parallelizable(ParallelScope.All)]
+public sealed class LeaderPlacementHostTests
+{
+    [Test]
+    public async Task The_leader_moves_to_the_preferred_datacenter_and_no_write_fails()
+    {
+        await using RealCluster cluster = RealCluster.OfThree();
+        cluster.Change = o => o.PreferredDatacenters = ["dc-south", "dc-west"];
+        await cluster.StartAllAsync();
+        CancellationToken limit = RealCluster.Soon();
+        for (int i = 0; await cluster.LeaderAsync() != "south"; i++)
+        {
+            limit.ThrowIfCancellationRequested();
+            _ = await cluster["east"].ProposeAsync(BitConverter.GetBytes(i), limit);
+        }
+
+        await cluster.StopAsync("south");
+        while (await cluster.LeaderAsync() != "west")
+        {
+            await Task.Delay(20, limit);
+        }
+    }
+}
