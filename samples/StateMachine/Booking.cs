@@ -21,10 +21,10 @@ internal static class Booking
     private const int LastSeat = 10_000;
     private const int MaxGuestBytes = 64;
 
-    public static byte[] Encode(int placement, string guest)
+    public static byte[] Encode(int seat, string guest)
     {
         byte[] payload = [Version, 0, 0, 0, 0, .. Encoding.UTF8.GetBytes(guest)];
-        BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(1), placement);
+        BinaryPrimitives.WriteInt32LittleEndian(payload.AsSpan(1), seat);
         return payload;
     }
 
@@ -42,7 +42,7 @@ internal static class Booking
             return null;
         }
 
-        int placement = BinaryPrimitives.ReadInt32LittleEndian(payload[1..]);
-        return placement is >= 1 and <= LastSeat ? (placement, Encoding.UTF8.GetString(payload[HeaderBytes..])) : null;
+        int seat = BinaryPrimitives.ReadInt32LittleEndian(payload[1..]);
+        return seat is >= 1 and <= LastSeat ? (seat, Encoding.UTF8.GetString(payload[HeaderBytes..])) : null;
     }
 }

@@ -31,9 +31,9 @@ SeatMachine machine = new(Path.Combine(options.DataDirectory, "seats"));
 await using RaftNode node = await RaftNode.OpenAsync(options, machine);
 
 // A RaftException becomes status 500. The client may then repeat its request: the same booking again changes nothing.
-app.MapPut("/seats/{seat}/{guest}", async (int placement, string guest, CancellationToken ct) =>
+app.MapPut("/seats/{seat}/{guest}", async (int seat, string guest, CancellationToken ct) =>
 {
-    ProposalResult result = await node.ProposeAsync(Booking.Encode(placement, guest), ct);
+    ProposalResult result = await node.ProposeAsync(Booking.Encode(seat, guest), ct);
     return (BookingCode)result.Outcome.Code switch
     {
         BookingCode.Booked => Results.Ok(),

@@ -46,8 +46,8 @@ internal sealed class SeatMachine(string directory) : IReplicatedStateMachine
         {
             ReadOnlySpan<byte> payload = entries[i].Payload.Span;
             BookingCode code =
-                Booking.Decode(payload) is not var (placement, guest) ? BookingCode.Invalid
-                : next.TryAdd(placement, guest) || next[placement] == guest ? BookingCode.Booked
+                Booking.Decode(payload) is not var (seat, guest) ? BookingCode.Invalid
+                : next.TryAdd(seat, guest) || next[seat] == guest ? BookingCode.Booked
                 : BookingCode.Taken;
             results[i] = new ApplyResult
             {

@@ -96,9 +96,9 @@ internal sealed class Story(Fleet fleet)
 
     private Task BookAsync()
     {
-        int placement = booked.Count + 1;
-        booked[placement] = $"guest-{placement}";
-        return fleet.PutAsync($"{east.Url}/seats/{placement}/{booked[placement]}", body: "");
+        int seat = booked.Count + 1;
+        booked[seat] = $"guest-{seat}";
+        return fleet.PutAsync($"{east.Url}/seats/{seat}/{booked[seat]}", body: "");
     }
 
     private Task<Progress> ProgressAsync() => fleet.GetAsync<Progress>($"{south.Url}/progress");
