@@ -3,25 +3,25 @@ namespace Loom.Raft;
 /// <summary>
 /// A replica of a replicated state machine: what Loom.Store builds on. Implemented by <c>RaftNode</c>; tests may put a
 /// simpler one in its place.
-/// All members are safe from any thread; callers' continuations never run on the node's threads (N1).
+/// All members are safe from any thread; callers' continuations never run on the node's threads.
 /// </summary>
 public interface IRaftNode : IAsyncDisposable
 {
     /// <summary>
-    /// Proposes a payload and completes when THIS replica has applied it (D4), so the caller reads its own write here.
+    /// Proposes a payload and completes when THIS replica has applied it, so the caller reads its own write here.
     /// It is then flushed on a majority.
-    /// Exactly once: retries across leader changes are deduplicated by the node's session (P1).
+    /// Exactly once: retries across leader changes are deduplicated by the node's session.
     /// Cancelling stops the waiting, not the write.
     /// </summary>
-    /// <exception cref="RaftException">Outcome says NotApplied or Unknown (P3).</exception>
+    /// <exception cref="RaftException">Outcome says NotApplied or Unknown.</exception>
     ValueTask<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default);
 
     /// <summary>As <see cref="ProposeAsync(ReadOnlyMemory{byte}, CancellationToken)"/>.</summary>
     /// <param name="payload">The machine's bytes.</param>
-    /// <param name="isReserved">Where queues are full it is admitted into their reserve (S6): for what gives space
+    /// <param name="isReserved">Where queues are full it is admitted into their reserve: for what gives space
     /// back, and for what must not starve.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
-    /// <exception cref="RaftException">Outcome says NotApplied or Unknown (P3).</exception>
+    /// <exception cref="RaftException">Outcome says NotApplied or Unknown.</exception>
     ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         bool isReserved,
@@ -29,8 +29,8 @@ public interface IRaftNode : IAsyncDisposable
     );
 
     /// <summary>
-    /// Linearizable barrier: completes once this replica has applied everything that was committed before the call
-    /// (R1). Returns the read index.
+    /// Linearizable barrier: completes once this replica has applied everything that was committed before the call.
+    /// Returns the read index.
     /// </summary>
     /// <exception cref="RaftException">NoQuorum, DeadlineExceeded, Stopped, Failed.</exception>
     ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default);

@@ -136,7 +136,7 @@ public sealed class RaftNode : IRaftNode
 
     /// <summary>
     /// How far the log was known to be committed when this node was opened: nothing beyond it was shown here by an
-    /// earlier process. 0: the directory was new, or another one takes its place (E1).
+    /// earlier process. 0: the directory was new, or another one takes its place.
     /// It does not change; what peers say since is in <see cref="Status"/>.
     /// </summary>
     public long RecoveredCommitIndex => host.RecoveredCommit;
@@ -243,7 +243,7 @@ public sealed class RaftNode : IRaftNode
     }
 
     /// <summary>
-    /// Stops new calls, hands leadership over, lets running calls end, flushes and closes; within five seconds (N5).
+    /// Stops new calls, hands leadership over, lets running calls end, flushes and closes; within five seconds.
     /// </summary>
     public ValueTask DisposeAsync()
     {

@@ -113,7 +113,7 @@ public interface ILoomStore : IAsyncDisposable
     IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Completes once this replica has applied everything committed before the call (R1), and returns its revision
+    /// Completes once this replica has applied everything committed before the call, and returns its revision
     /// then: local reads after it are linearizable.
     /// </summary>
     ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default);

@@ -80,7 +80,7 @@ internal sealed record Message
 
     /// <summary>
     /// Heartbeat and its response, Append and its response: number of the leader's confirmation round (ReadIndex,
-    /// check-quorum, cluster time). A Heartbeat with round 0 is a commit notice and gets no response (D4).
+    /// check-quorum, cluster time). A Heartbeat with round 0 is a commit notice and gets no response (decision 0004).
     /// </summary>
     public long Round { get; init; }
 

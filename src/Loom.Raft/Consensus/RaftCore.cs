@@ -4,8 +4,8 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// The consensus of one member as a deterministic state machine (D1): <see cref="Step"/> takes the time and an event,
-/// writes to the log's memory, and says what to send and answer. No I/O, no threads, no clock, one seeded random.
+/// The consensus of one member as a deterministic state machine (decision 0001): <see cref="Step"/> takes the time and
+/// an event, writes to the log's memory, and says what to send. No I/O, no threads, no clock, one seeded random.
 /// The driver owes it: a <see cref="Consensus.Wake"/> once <see cref="Output.NextDeadline"/> has passed (after the
 /// messages that already arrived, so that a paused process reads its leader's heartbeats before it doubts it), a
 /// <see cref="LogFlushed"/> after each flush, an <see cref="Applied"/> after each batch.

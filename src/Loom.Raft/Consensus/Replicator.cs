@@ -237,7 +237,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
 
     /// <summary>
     /// The commit index moved in this step. A member that got no append with the new index is told now, not at the next
-    /// heartbeat (D4).
+    /// heartbeat (decision 0004).
     /// </summary>
     public void SendCommitNotices()
     {

@@ -66,8 +66,8 @@ internal readonly record struct SegmentHeader(
     }
 
     /// <summary>
-    /// False when the block is not an intact header. A newer format is refused by name (D9), only once its checksum has
-    /// proven that it is one.
+    /// False when the block is not an intact header. A newer format is refused by name (decision 0062), only once its
+    /// checksum has proven that it is one.
     /// </summary>
     public static bool TryDecode(string path, ReadOnlySpan<byte> block, out SegmentHeader header, out uint checksum)
     {

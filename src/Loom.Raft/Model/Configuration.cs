@@ -1,7 +1,7 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// A configuration of the cluster (E4): its members, and while a joint change is under way the ids of the voters that
+/// A configuration of the cluster: its members, and while a joint change is under way the ids of the voters that
 /// are leaving or staying from the old half.
 /// Immutable; members are sorted by id, so that equal configurations have equal bytes.
 /// </summary>

@@ -2,7 +2,7 @@ namespace Loom.Raft;
 
 /// <summary>One member of the cluster, as the configuration in the log says.</summary>
 /// <param name="Id">Its id.</param>
-/// <param name="Incarnation">Random number of the life of its data directory (E1); zero: not pinned yet (a standby that
+/// <param name="Incarnation">Random number of the life of its data directory; zero: not pinned yet (a standby that
 /// was never heard).</param>
 /// <param name="Name">Name, unique in the cluster.</param>
 /// <param name="Datacenter">The datacenter it stands in; without one, its own name.</param>

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Loom.Raft;
 
-/// <summary>Identity of one life of one data directory (E1). Zero is no member.</summary>
+/// <summary>Identity of one life of one data directory. Zero is no member.</summary>
 /// <param name="Value">Nonzero for every real member; shown in hexadecimal, as etcd does.</param>
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>, IFormattable
 {

@@ -10,7 +10,7 @@ public enum MemberRole : byte
     Voter = 1,
 
     /// <summary>
-    /// A hot standby: replicates, serves reads and forwards writes, but neither votes nor counts (D12).
+    /// A hot standby: replicates, serves reads and forwards writes, but neither votes nor counts.
     /// </summary>
     Standby = 2,
 

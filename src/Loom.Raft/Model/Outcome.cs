@@ -1,7 +1,7 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// What an entry did: the small outcome that sessions keep and replicate (P2), at most 32 bytes, the same on every
+/// What an entry did: the small outcome that sessions keep and replicate, at most 32 bytes, the same on every
 /// replica.
 /// </summary>
 /// <param name="Code">0 = done; other values are refusals that the application defines.</param>

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>What a commit must survive (D12).</summary>
+/// <summary>What a commit must survive.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<PlacementGoal>))]
 public enum PlacementGoal : byte
 {

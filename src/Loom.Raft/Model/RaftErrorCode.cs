@@ -6,10 +6,10 @@ namespace Loom.Raft;
 [JsonConverter(typeof(JsonStringEnumConverter<RaftErrorCode>))]
 public enum RaftErrorCode
 {
-    /// <summary>No leader with a quorum for three election timeouts (N5).</summary>
+    /// <summary>No leader with a quorum for three election timeouts.</summary>
     NoQuorum = 1,
 
-    /// <summary>A bounded queue is full (P5).</summary>
+    /// <summary>A bounded queue is full.</summary>
     Overloaded = 2,
 
     /// <summary>The deadline passed, or the caller cancelled, before the outcome was known.</summary>
@@ -21,7 +21,7 @@ public enum RaftErrorCode
     /// <summary>This member failed (disk, apply): it acknowledges nothing more.</summary>
     Failed = 5,
 
-    /// <summary>Leadership changed and every attempt was superseded (P3).</summary>
+    /// <summary>Leadership changed and every attempt was superseded.</summary>
     LeaderChanged = 6,
 
     /// <summary>The payload is larger than the node accepts.</summary>

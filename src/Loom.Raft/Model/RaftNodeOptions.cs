@@ -21,7 +21,7 @@ public sealed class RaftNodeOptions
 
     /// <summary>
     /// All members at formation, this one included. Default empty: a cluster of this one member, which opens no peer
-    /// port. Ignored by a used directory (N5).
+    /// port. Ignored by a used directory.
     /// </summary>
     public IReadOnlyList<InitialMember> InitialCluster { get; set; } = [];
 
@@ -82,7 +82,7 @@ public sealed class RaftNodeOptions
 
     /// <summary>
     /// Bytes per second of state that this member sends to members that need a snapshot, all together, while it has
-    /// nothing else to do; where entries queue for its disk it falls to a quarter.
+    /// nothing else to do; where entries queue for its disk it falls to a fifth.
     /// Default 256 MiB (268435456); at least 1 MiB (1048576).
     /// </summary>
     public long SnapshotBytesPerSecond { get; set; } = RaftOptionTable.SnapshotBytesPerSecond.Default;

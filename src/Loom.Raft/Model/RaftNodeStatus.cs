@@ -45,34 +45,34 @@ public sealed record RaftNodeStatus
     public long CheckpointIndex { get; init; }
 
     /// <summary>
-    /// Index at which the state here was found to differ from that of a strict majority (S5): this member serves no
+    /// Index at which the state here was found to differ from that of a strict majority: this member serves no
     /// reads and takes no writes until its state has been replaced by a healthy member's, which begins by itself. 0: it
     /// does not differ.
     /// </summary>
     public long QuarantinedAt { get; init; }
 
     /// <summary>
-    /// Index at which the members' states differ without a strict majority that agrees (S5): an operator must decide
+    /// Index at which the members' states differ without a strict majority that agrees: an operator must decide
     /// which to keep. 0: no such thing was seen.
     /// </summary>
     public long StatesDifferAt { get; init; }
 
-    /// <summary>Cluster time of the last applied entry, ns (T5).</summary>
+    /// <summary>Cluster time of the last applied entry, ns.</summary>
     public long ClusterTime { get; init; }
 
     /// <summary>
-    /// On the leader the cluster time (T5) that an entry appended now would be stamped with, as of this picture, which
+    /// On the leader the cluster time that an entry appended now would be stamped with, as of this picture, which
     /// is at most a tenth of a second old while the node runs; elsewhere the stamp of the last entry of the log. Never
     /// behind <see cref="ClusterTime"/> on the leader.
     /// </summary>
     public long LogTime { get; init; }
 
     /// <summary>
-    /// Rolling 128-bit hash over everything applied (S5): equal on all replicas at one applied index.
+    /// Rolling 128-bit hash over everything applied: equal on all replicas at one applied index.
     /// </summary>
     public UInt128 ApplyHash { get; init; }
 
-    /// <summary>No leader with a quorum was heard for three election timeouts (N5).</summary>
+    /// <summary>No leader with a quorum was heard for three election timeouts.</summary>
     public bool NoQuorum { get; init; }
 
     /// <summary>Why the replica failed, or null.</summary>
@@ -119,12 +119,12 @@ public sealed record RaftNodeStatus
 
     /// <summary>
     /// Why the log takes nothing now: the disk is full. The member acknowledges nothing meanwhile, serves local reads,
-    /// and goes on by itself when there is space (S6). Null: it does not pause.
+    /// and goes on by itself when there is space. Null: it does not pause.
     /// </summary>
     public string? LogPause { get; init; }
 
     /// <summary>
-    /// Why nothing is applied now: there is no space for it (S6). It goes on by itself when there is. Null: it does not
+    /// Why nothing is applied now: there is no space for it. It goes on by itself when there is. Null: it does not
     /// pause.
     /// </summary>
     public string? ApplyPause { get; init; }

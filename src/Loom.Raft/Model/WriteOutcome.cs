@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>What is known of a write that failed (P3).</summary>
+/// <summary>What is known of a write that failed.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<WriteOutcome>))]
 public enum WriteOutcome : byte
 {

@@ -3,7 +3,7 @@ using Loom.Raft.Consensus;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// What travels on the forward channel (N2): proposals to the leader, receipts back. No result travels (D4).
+/// What travels on the forward channel (N2): proposals to the leader, receipts back. No result travels (decision 0004).
 /// The channel delivers each message at most once: it uses a TCP connection and never sends a message again. So a refusal
 /// proves that its attempt was not appended (P3). A second copy could reach a leader elected meanwhile, and the refusal
 /// would prove nothing.

@@ -6,7 +6,7 @@ namespace Loom.Raft.Proposals;
 /// Gets proposals to the leader, here or elsewhere, and follows each attempt: refused, in a log at (index, term),
 /// superseded, or not known (P3).
 /// Sends again on a new leader, a lost connection or silence, but never what has a receipt: the log itself decides that
-/// (D4), either by apply or by a committed entry of a later term at or before its place.
+/// (decision 0004), either by apply or by a committed entry of a later term at or before its place.
 /// Bounds (P5): bytes per message, bytes without a receipt; the rest stays in the ready queue, which the proposer's
 /// window bounds.
 /// </summary>

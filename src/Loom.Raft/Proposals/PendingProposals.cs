@@ -7,8 +7,8 @@ namespace Loom.Raft.Proposals;
 internal readonly record struct SettledProposal(ProposalId Id, bool Applied, ProposalResult Result);
 
 /// <summary>
-/// The proposals of this process that have a number and are not settled, found by that number (D4, P1): a window of
-/// <c>capacity</c> from the floor.
+/// The proposals of this process that have a number and are not settled, found by that number (decision 0004, P1): a
+/// window of <c>capacity</c> from the floor.
 /// Invariants: every number below <see cref="Floor"/> is settled; the number at the floor is not (or floor = next);
 /// next ≤ floor + capacity.
 /// It also keeps how the last <c>capacity</c> settled ones ended: a request that comes after the floor passed is

@@ -3,7 +3,8 @@ using Loom.Raft.Sessions;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// Ends proposals by what this replica's own state says of them: the only way in which a caller learns success (D4).
+/// Ends proposals by what this replica's own state says of them: the only way in which a caller learns success
+/// (decision 0004).
 /// </summary>
 internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
 {
@@ -12,7 +13,7 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
     {
 #if LOOM_MUTATIONS
         if (
-            Diagnostics.Mutations.On("D4-complete-by-index")
+            Diagnostics.Mutations.On("P3-complete-by-index")
             && unsettled.FindAt(outcome.Index) is { Kind: not EntryKind.OpenSession } taken
         )
         {

@@ -4,9 +4,9 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// The one door for writes of this process (D4). A proposal waits for its place in the session's window, gets an id for
-/// ever, goes to the leader as often as needed, and is settled by this replica's own apply, found by that id; or it is
-/// certain never to be applied (P3).
+/// The one door for writes of this process (decision 0004). A proposal waits for its place in the session's window,
+/// gets an id for ever, goes to the leader as often as needed, and is settled by this replica's own apply, found by
+/// that id; or it is certain never to be applied (P3).
 /// The caller may leave earlier (deadline, cancel); the proposal is settled all the same, or 1,024 abandoned writes
 /// would wedge the process (P1).
 /// Bounds (P5): <see cref="ReplicaOptions.MaxWaitingProposals"/>, <see cref="ReplicaOptions.MaxProposalQueueBytes"/> →
@@ -197,7 +197,7 @@ internal sealed class Proposer
     public bool OnCommitted(in Entry entry, out bool wantsResult)
     {
 #if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("D4-complete-by-index"))
+        if (Diagnostics.Mutations.On("P3-complete-by-index"))
         {
             wantsResult = unsettled.FindAt(entry.Index) is not null;
             return wantsResult;

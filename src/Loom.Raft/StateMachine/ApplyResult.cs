@@ -6,7 +6,7 @@ public struct ApplyResult
     /// <summary>The replicated outcome.</summary>
     public Outcome Outcome { get; set; }
 
-    /// <summary>128-bit hash of (write batch, outcome), the same on every replica (S5).</summary>
+    /// <summary>128-bit hash of (write batch, outcome), the same on every replica.</summary>
     public UInt128 Hash { get; set; }
 
     /// <summary>

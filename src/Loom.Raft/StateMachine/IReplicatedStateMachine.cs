@@ -3,7 +3,7 @@ namespace Loom.Raft;
 /// <summary>
 /// The port between consensus and what committed bytes mean. Loom.Raft calls it, always from one thread at a time (the
 /// applier's), in log order.
-/// An exception out of any member means that this replica is broken: it stops and serves nothing more (D8). Refusals
+/// An exception out of any member means that this replica is broken: it stops and serves nothing more. Refusals
 /// are outcomes.
 /// </summary>
 public interface IReplicatedStateMachine
@@ -22,7 +22,7 @@ public interface IReplicatedStateMachine
 
     /// <summary>
     /// Applies a batch of committed entries: decides, installs and publishes all of them before it returns. A pure
-    /// function of (state, entries) (T4): the same on every replica.
+    /// function of (state, entries): the same on every replica.
     /// Fills one <see cref="ApplyResult"/> per entry. Nothing needs to be durable on return: the log holds the entries.
     /// Entries that need no apply (no-ops, configurations, repeats of a session) are not in the batch, so indexes may
     /// skip.
@@ -44,7 +44,7 @@ public interface IReplicatedStateMachine
     /// <summary>
     /// Asked on the applier's thread before entries are applied, with the payloads of all of them, repeats included:
     /// takes the space that applying them may need. False: there is none, for the reason given; nothing is applied, and
-    /// it is asked again a tenth of a second later (S6: apply stops before the disk is full, not in the middle of an
+    /// it is asked again a tenth of a second later (apply stops before the disk is full, not in the middle of an
     /// entry).
     /// </summary>
     bool TryReserve(ReadOnlySpan<ReadOnlyMemory<byte>> payloads, out string? obstacle)
@@ -60,7 +60,7 @@ public interface IReplicatedStateMachine
     /// Begins a checkpoint of the state as it is now, between two batches; returns at once, and what is applied
     /// afterwards is not in it. False: one is under way already.
     /// <paramref name="completed"/> is called once, from any thread: with null when the checkpoint is durable and the
-    /// one before it is still usable (L9), else with the error, after which this replica fails itself; unless it is a
+    /// one before it is still usable, else with the error, after which this replica fails itself; unless it is a
     /// <see cref="RaftException"/> with NoSpace: then everything is as before, and the next checkpoint will hold what
     /// this one would have. Must only signal.
     /// </summary>
@@ -73,13 +73,13 @@ public interface IReplicatedStateMachine
     bool WantsCheckpoint => false;
 
     /// <summary>
-    /// Captures the state as it is now, between two batches (S2): cheap, and what is applied or compacted afterwards
+    /// Captures the state as it is now, between two batches: cheap, and what is applied or compacted afterwards
     /// does not change it. It is read from another thread while applying goes on.
     /// </summary>
     IStateSnapshot CaptureSnapshot(StatePosition at);
 
     /// <summary>
-    /// Begins to collect a state beside the present one, in files of its own (S3). Not on the applier's thread; one at
+    /// Begins to collect a state beside the present one, in files of its own. Not on the applier's thread; one at
     /// a time; the present state goes on serving. <paramref name="header"/>: <see cref="IStateSnapshot.Header"/>.
     /// </summary>
     /// <exception cref="RaftException">The header is of a version that this build does not know, or there is no
@@ -88,13 +88,13 @@ public interface IReplicatedStateMachine
 
     /// <summary>
     /// Replaces the whole state by a completed installation, durable on return; the old one is deleted. Between two
-    /// batches, after the log's base record is flushed (S3):
+    /// batches, after the log's base record is flushed:
     /// a crash before this call is finished by the next <see cref="Open"/>.
     /// </summary>
     void Switch(IStateInstallation installation);
 
     /// <summary>
-    /// The state here is wrong (S5): from now on no read of it is served and no checkpoint of it is opened again, until
+    /// The state here is wrong: from now on no read of it is served and no checkpoint of it is opened again, until
     /// a <see cref="Switch"/> replaces it. Durable on return. Any thread.
     /// </summary>
     void Condemn();

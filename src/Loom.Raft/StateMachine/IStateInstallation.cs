@@ -1,7 +1,7 @@
 namespace Loom.Raft;
 
 /// <summary>
-/// A state that is being collected beside the present one (S3). One thread at a time. Disposed without a switch it is
+/// A state that is being collected beside the present one. One thread at a time. Disposed without a switch it is
 /// deleted.
 /// </summary>
 public interface IStateInstallation : IDisposable

@@ -8,8 +8,8 @@ namespace Loom.Raft;
 /// checkpoint was interrupted after the log's base record had been flushed: it is finished. Any other installation that
 /// was not switched to is deleted.
 /// </param>
-/// <param name="LogLast">Index of the last entry of the log: a checkpoint beyond it shows that the log lost its tail
-/// (L9), so the member is damaged.</param>
+/// <param name="LogLast">Index of the last entry of the log: a checkpoint beyond it shows that the log lost its tail,
+/// so the member is damaged.</param>
 /// <param name="StartOver">Gives up whatever is there and opens an empty state, because a snapshot will replace it:
 /// only after <see cref="SnapshotNeededException"/>.</param>
 public readonly record struct StateOrigin(

@@ -54,7 +54,7 @@ public static class FurtherLosses
         $"No member leads now: writes wait for an election. With all members well: {PlacementSentence.Of(configuration)}";
 
     /// <summary>
-    /// Whether the members that are left elect and commit, by the quorum that the cluster itself counts with (E5).
+    /// Whether the members that are left elect and commit, by the quorum that the cluster itself counts with.
     /// </summary>
     /// <param name="configuration">The configuration in force.</param>
     /// <param name="lost">Members that are lost now, or cannot be counted on, of any role.</param>
@@ -67,7 +67,7 @@ public static class FurtherLosses
 
     /// <summary>
     /// Any so many further voters may be lost while the rest elects and commits, by the quorum that the cluster itself
-    /// counts with (E5). Zero also when too many are lost already.
+    /// counts with. Zero also when too many are lost already.
     /// </summary>
     /// <param name="configuration">The configuration in force.</param>
     /// <param name="lost">Members that are lost now, of any role.</param>

@@ -28,7 +28,7 @@ internal enum CommandKind : byte
 
     /// <summary>
     /// A transaction with more operations than versions without this kind take: they stop at it instead of deciding
-    /// otherwise than the rest (D9).
+    /// otherwise than the rest (decision 0062).
     /// </summary>
     LargeTransaction = 20,
 
@@ -83,8 +83,8 @@ internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : Command;
 
 /// <summary>
 /// A payload that no version of Loom's encoder writes. <see cref="IsUnknownVersion"/> tells a newer writer from damage:
-/// the first must stop this member (another one may understand the entry, D9), the second is refused by every replica
-/// alike.
+/// the first must stop this member (another one may understand the entry, decision 0062), the second is refused by
+/// every replica alike.
 /// </summary>
 internal sealed class CommandFormatException(string message, bool isUnknownVersion = false, Exception? inner = null)
     : Exception(message, inner)

@@ -2,7 +2,7 @@ using Loom.Raft;
 
 namespace Loom.Store;
 
-/// <summary>An alarm of a member: replicated, so that every member refuses alike (T4).</summary>
+/// <summary>An alarm of a member: replicated, so that every member refuses alike.</summary>
 /// <param name="Kind">What it says.</param>
 /// <param name="Member">Id of the member that it is about.</param>
 /// <param name="IsAutomatic">The member raised it by itself, and it is cleared by itself when its cause is gone. One

@@ -138,7 +138,7 @@ public sealed class LoomOptions
 
     /// <summary>
     /// Bytes per second of state that this member sends to members that need a snapshot, all together, while it has
-    /// nothing else to do; where writes queue for its disk it falls to a quarter.
+    /// nothing else to do; where writes queue for its disk it falls to a fifth.
     /// Default 256 MiB (268435456); at least 1 MiB (1048576).
     /// </summary>
     public long SnapshotBytesPerSecond { get; set; } = RaftOptionTable.SnapshotBytesPerSecond.Default;

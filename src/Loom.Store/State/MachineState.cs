@@ -21,8 +21,8 @@ namespace Loom.Store.State;
 /// <param name="Alarms">The alarms that are active.</param>
 /// <param name="Leases">The leases that are granted.</param>
 /// <param name="Auth">Users and roles.</param>
-/// <param name="Epoch">Grows whenever the state is taken up again from a backup, in a new cluster (D5): revisions of
-/// different epochs are not of one history.</param>
+/// <param name="Epoch">Grows whenever the state is taken up again from a backup, in a new cluster (decision 0014):
+/// revisions of different epochs are not of one history.</param>
 internal sealed record MachineState(
     long Revision,
     long CompactRevision,

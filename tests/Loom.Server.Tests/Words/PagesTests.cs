@@ -74,6 +74,7 @@ public sealed partial class PagesTests
     /// <summary>Written as Folder/Type, with the project before it where that is not clear.</summary>
     [TestCase("docs/contribute/architecture.md")]
     [TestCase("docs/contribute/data-files.md")]
+    [TestCase("docs/contribute/protocol.md")]
     public void Source_files_that_a_page_names_exist(string page)
     {
         string[] sources = [.. WordsTests.Files("src", "*.cs")];

@@ -51,6 +51,48 @@ public sealed partial class WordsTests
         Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
     }
 
+    /// <summary>Users read these in their editor, and in the API reference.</summary>
+    [Test]
+    public void Comments_of_public_members_name_no_rules()
+    {
+        List<string> wrong = [];
+        foreach (string file in Files("src", "*.cs"))
+        {
+            string source = File.ReadAllText(Path.Combine(TestRun.Repository, file));
+            wrong.AddRange(
+                PublicComments(source)
+                    .SelectMany(comment => Find(file, source, comment.Index, comment.Value, mayNameRules: false))
+            );
+        }
+
+        Assert.That(wrong, Is.Empty, string.Join('\n', wrong));
+    }
+
+    [Test]
+    public void Only_the_comments_of_public_members_are_read()
+    {
+        const string source = """
+            /// one
+            [Attribute]
+            public interface IOpen
+            {
+                /// two
+                void Implicit();
+
+                /// no
+                internal void Hidden();
+            }
+
+            /// no
+            internal class Closed
+            {
+                /// no
+                public void Member() { }
+            }
+            """;
+        Assert.That(PublicComments(source).Select(one => one.Value.Trim()), Is.EqualTo(new[] { "/// one", "/// two" }));
+    }
+
     [Test]
     public void The_reader_finds_all_text_and_nothing_else()
     {
@@ -67,6 +109,24 @@ public sealed partial class WordsTests
             words,
             Is.EqualTo(new[] { "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten" })
         );
+    }
+
+    private static IEnumerable<Group> PublicComments(string source)
+    {
+        bool isInPublicType = false;
+        foreach (Match line in CommentedLine().Matches(source))
+        {
+            string access = line.Groups["access"].Value;
+            if (line.Groups["indent"].Length == 0 && access.Length > 0)
+            {
+                isInPublicType = access == "public";
+            }
+
+            if (isInPublicType && access is "public" or "" && line.Groups["comment"].Length > 0)
+            {
+                yield return line.Groups["comment"];
+            }
+        }
     }
 
     private static IEnumerable<string> Find(string file, string whole, int start, string text, bool mayNameRules) =>
@@ -86,8 +146,15 @@ public sealed partial class WordsTests
     private static partial Regex NeverRight();
 
     /// <summary>The name of a rule of docs/contribute/protocol.md, such as L9.</summary>
-    [GeneratedRegex(@"(?<![\w:./-])[TLEPSRGWAFND]\d{1,2}\b(?![\w./-])")]
+    [GeneratedRegex(@"(?<![\w:./-])[TLEPSRGWAFNDXJ][1-9]\d?\b(?![\w/-]|\.\w)")]
     private static partial Regex RuleCode();
+
+    /// <summary>A line of code, with the XML comment and the attributes above it.</summary>
+    [GeneratedRegex(
+        @"^(?<comment>( *///.*\n)*)( *\[.*\n)*(?<indent> *)(?<access>public|internal|private)?\b",
+        RegexOptions.Multiline
+    )]
+    private static partial Regex CommentedLine();
 
     [GeneratedRegex(@"(^|/)(bin|obj|node_modules)/")]
     private static partial Regex BuildOutput();

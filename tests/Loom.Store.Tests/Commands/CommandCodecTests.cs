@@ -338,7 +338,7 @@ internal sealed class CommandCodecTests
 
     /// <summary>
     /// A version that takes 128 at most would refuse the entry, and its state would differ from then on. At a kind that
-    /// it does not know it stops (D9).
+    /// it does not know it stops (decision 0062).
     /// </summary>
     [TestCase(128, 3)]
     [TestCase(129, 20)]
