@@ -1,4 +1,3 @@
-using System.Text;
 using Loom.Samples;
 using Loom.Store;
 using Microsoft.Extensions.Options;
@@ -22,9 +21,7 @@ app.MapGet("/offer", (IOptionsMonitor<Offer> offer) => offer.CurrentValue);
 app.MapPut("/offer", async (Offer offer, ILoomStore store, CancellationToken ct) =>
 {
     await store.TransactAsync(
-        t =>
-            t.Put("config/Offer/Banner", Encoding.UTF8.GetBytes(offer.Banner))
-                .Put("config/Offer/Percent", Encoding.UTF8.GetBytes($"{offer.Percent}")),
+        t => t.Put("config/Offer/Banner", offer.Banner).Put("config/Offer/Percent", $"{offer.Percent}"),
         ct
     );
 });
