@@ -1,4 +1,3 @@
-using Loom.AspNetCore;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Mapping;
 using Loom.Store;

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
 #endif

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Loom.Raft.Consensus;
-using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
 #endif

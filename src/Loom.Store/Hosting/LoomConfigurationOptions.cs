@@ -1,5 +1,3 @@
-using Loom.Store.Hosting;
-
 namespace Loom.Store;
 
 /// <summary>
