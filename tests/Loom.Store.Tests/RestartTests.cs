@@ -147,6 +147,9 @@ internal sealed class RestartTests
         }
 
         Storage.CheckpointDirectory.CopyAtRest(options.DataDirectory, Path.Combine(root, "copy"));
+
+        // The live store may have taken a checkpoint by now. Without it the whole log is replayed.
+        Directory.Delete(Path.Combine(root, "copy", "records"), recursive: true);
         bool full = true;
         await using LoomStore again = await LoomStore.OpenAsync(
             new LoomOptions

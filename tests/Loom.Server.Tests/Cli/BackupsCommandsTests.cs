@@ -131,6 +131,7 @@ internal sealed class BackupsCommandsTests
     public async Task A_command_is_never_taken_for_the_name_of_a_file(string word)
     {
         await using TestNode node = await TestNode.StartAsync();
+        await node.Store.PutAsync("a", "1");
         CommandRun run = await CommandRun.OfAsync("backup", word, "--endpoints", node.Endpoint);
         Assert.That((run.Code, File.Exists(word)), Is.EqualTo((2, false)));
     }

@@ -70,19 +70,11 @@ internal sealed class AuthorityTests
     public async Task A_call_with_a_list_of_endpoints_is_served_in_spite_of_a_list_of_hosts()
     {
         await using TestNode strict = await TestNode.StartAsync(settings => settings with { HostWhitelist = ["db"] });
-        using HttpClient http = new();
-        using HttpRequestMessage call = new(HttpMethod.Post, $"http://{strict.Endpoint}/etcdserverpb.KV/Range")
-        {
-            Version = System.Net.HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-            Content = new ByteArrayContent([0, 0, 0, 0, 3, 10, 1, (byte)'a'])
-            {
-                Headers = { { "content-type", "application/grpc" } },
-            },
-        };
-        Assert.That(call.Headers.TryAddWithoutValidation("Host", "#initially=[127.0.0.1:2379]"));
-        using HttpResponseMessage response = await http.SendAsync(call);
-        Assert.That(response.TrailingHeaders.GetValues("grpc-status"), Is.EqualTo(["0"]));
+        using RawHttp2 http = await RawHttp2.ConnectAsync(strict.Endpoint);
+        byte[] put = [10, 1, (byte)'a', 18, 1, (byte)'1'];
+        int call = await http.CallAsync("/etcdserverpb.KV/Put", put, "#initially=[127.0.0.1:2379]");
+        Assert.That(await http.EndOfAsync(call), Is.EqualTo("done"));
+        Assert.That(strict.Store.Get("a"u8.ToArray()), Is.Not.Null);
     }
 
     [TestCase("http://a\0")]

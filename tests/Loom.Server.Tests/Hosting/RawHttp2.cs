@@ -61,9 +61,9 @@ internal sealed class RawHttp2 : IDisposable
     }
 
     /// <summary>A whole call of gRPC with one message; gives the stream's number.</summary>
-    public async Task<int> CallAsync(string method, byte[] message)
+    public async Task<int> CallAsync(string method, byte[] message, string authority = "x")
     {
-        await OpenCallAsync(method);
+        await OpenCallAsync(method, authority);
         byte[] frame = [0, 0, 0, 0, 0, .. message];
         BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), message.Length);
         await WriteFrameAsync(Data, EndStream, lastStream, frame);
@@ -90,7 +90,7 @@ internal sealed class RawHttp2 : IDisposable
     }
 
     /// <summary>Begins a call of gRPC that stays open.</summary>
-    public Task OpenCallAsync(string method)
+    public Task OpenCallAsync(string method, string authority = "x")
     {
         // 0x83 is :method POST, 31 is the name content-type.
         byte[] path = Encoding.ASCII.GetBytes(method),
@@ -103,8 +103,8 @@ internal sealed class RawHttp2 : IDisposable
             (byte)path.Length,
             .. path,
             1,
-            1,
-            (byte)'x',
+            (byte)authority.Length,
+            .. Encoding.Latin1.GetBytes(authority),
             0x0F,
             31 - 15,
             (byte)type.Length,

@@ -34,7 +34,7 @@ internal abstract class AuditFixture
     {
         do
         {
-            Assert.That(await feed.MoveNextAsync());
+            Assert.That(await feed.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromMinutes(1)));
         } while (feed.Current.Operation == "members");
         return Line(feed.Current);
     }

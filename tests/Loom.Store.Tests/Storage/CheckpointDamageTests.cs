@@ -155,6 +155,7 @@ internal sealed class CheckpointDamageTests
             MemoryBytes = 16 << 20,
             PageBytes = 4 << 20,
             SegmentBytes = 16 << 20,
+            CloseMilliseconds = CheckpointDirectory.Small.CloseMilliseconds,
         };
         (CheckpointFiles files, long index, List<string> responses) = Specimen(9_000, tiny);
         CheckpointFile checkpoint = files.Read(new(index));
