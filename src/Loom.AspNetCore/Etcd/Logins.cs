@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using Loom.AspNetCore.Errors;
 using Loom.AspNetCore.Etcd.Tokens;
+using Loom.Raft.Platform;
 using Loom.Raft.Tls;
 using Loom.Store;
 
@@ -25,7 +26,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
     // Use does not extend it.
     private static readonly TimeSpan LocalTimeToLive = TimeSpan.FromMinutes(5);
 
-    private readonly SeldomLine line = new();
+    private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
     private readonly SignedTokens local = new(
         TokenKey.Of("HS256", RandomNumberGenerator.GetBytes(32), null),
         LocalTimeToLive

@@ -1,4 +1,5 @@
 using Loom.AspNetCore.Errors;
+using Loom.Raft.Platform;
 
 namespace Loom.AspNetCore.Etcd;
 
@@ -11,7 +12,7 @@ internal sealed class RefusedLogins(ILogger<RefusedLogins> log)
 {
     private const int LongestName = 64;
 
-    private readonly SeldomLine line = new();
+    private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
     private long count;
 
     public void Add(string user, string peer)

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -24,8 +25,8 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
     private long statusAt;
     private long dueSince;
     private bool condemned;
-    private RepeatedLine stallLine;
-    private RepeatedLine unfitLine;
+    private readonly LogThrottle stallLine = new();
+    private readonly LogThrottle unfitLine = new();
 
     /// <summary>Starts the other threads, and returns when the member closes.</summary>
     public void Run()

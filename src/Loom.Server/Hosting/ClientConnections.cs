@@ -1,6 +1,7 @@
 using System.Net;
 using Loom.AspNetCore.Errors;
 using Loom.AspNetCore.Etcd;
+using Loom.Raft.Platform;
 using Loom.Raft.Tls;
 using Microsoft.AspNetCore.Connections;
 
@@ -23,7 +24,7 @@ internal sealed class ClientConnections(ConnectionBudget budget, ILogger log)
     private readonly Lock gate = new();
     private readonly Dictionary<IPAddress, int> held = [];
     private readonly UnfinishedHandshakes<ConnectionContext> unfinished = new(MaxUnfinished);
-    private readonly SeldomLine line = new();
+    private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
     private int open;
 
     public int Open => Volatile.Read(ref open);

@@ -232,7 +232,9 @@ internal sealed class NodeHost
     /// </summary>
     private async Task AnnounceWhenReadyAsync(ILoomReplica store, NodeServer server, CancellationToken stop)
     {
-        GrowingPause pace = new(Environment.TickCount64);
+        // Most members are ready within the first pause, and print no such line.
+        LogThrottle pace = new(firstSeconds: 5);
+        _ = pace.TryTake();
         try
         {
             Task? barrier = null;
@@ -255,7 +257,7 @@ internal sealed class NodeHost
                     }
                 }
 
-                if (pace.TryTake(Environment.TickCount64))
+                if (pace.TryTake())
                 {
                     // The quorum may need members that are started only when this start has returned.
                     string waiting = WaitingFor(store.Status);

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Loom.AspNetCore.Errors;
 using Loom.AspNetCore.Etcd;
+using Loom.Raft.Platform;
 using Loom.Raft.Tls;
 using Loom.Store.Diagnostics;
 using Microsoft.AspNetCore.Connections;
@@ -23,7 +24,7 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
         "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"u8.ToArray();
     private const byte HandshakeRecord = 0x16;
 
-    private readonly SeldomLine line = new();
+    private readonly LogThrottle line = LogThrottle.EveryTenSeconds();
 
     /// <summary>What the port shows and trusts now. That is not what the files hold, if those cannot be used.</summary>
     public IReadOnlyList<CertificateReport> Certificates => CertificateReport.InUse("client", files);

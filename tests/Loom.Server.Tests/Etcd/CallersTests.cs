@@ -45,16 +45,6 @@ public sealed class CallersTests
         );
     }
 
-    [Test]
-    public void A_line_comes_again_after_ten_seconds()
-    {
-        SeldomLine line = new();
-        Assert.That(
-            new long[] { 5, 6, 10_004, 10_005, 10_006 }.Select(line.TryTake),
-            Is.EqualTo((bool[])[true, false, false, true, false])
-        );
-    }
-
     private sealed class Lines : ILogger<RefusedLogins>
     {
         public List<string> Written { get; } = [];

@@ -32,14 +32,4 @@ internal sealed class ClaimedPortsTests
 
         NodeServer.RequireFreePorts(settings).Dispose();
     }
-
-    [Test]
-    public void What_has_not_changed_is_said_again_after_longer_and_longer()
-    {
-        GrowingPause pause = new(0);
-        Assert.That(
-            Enumerable.Range(0, 3000).Where(second => pause.TryTake(second * 1000)),
-            Is.EqualTo(new[] { 5, 15, 35, 75, 155, 315, 635, 1235, 1835, 2435 })
-        );
-    }
 }
