@@ -22,7 +22,7 @@ public sealed class AutopilotTests
     [Category(Tier.Slow)]
     public async Task A_cluster_that_lost_a_datacenter_can_lose_one_more_member()
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-patience", "3s");
+        using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-failover-delay", "3s");
         using ScenarioWorkload workload = new(cluster, seed: 31);
         workload.Start();
         await UntilAsync(cluster, "the members can mark stand-ins", async () =>

@@ -18,7 +18,7 @@ public sealed class QuorumSpreadTests
     [Test]
     public async Task After_the_autopilot_has_acted_any_datacenter_may_be_lost()
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-patience", "4s");
+        using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-failover-delay", "4s");
         (LoomProcess east, LoomProcess west) = (cluster.In("east").First(), cluster.In("west").First());
         await WaitAsync(cluster, async () => (await cluster.StatusAsync(east))?.FeatureLevel > 5);
         Each(cluster, "south", node => node.Kill());

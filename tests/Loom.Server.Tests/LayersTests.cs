@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Loom.Server.Tests;
 
-/// <summary>A folder uses only folders that stand below it. The floors are read from docs/contribute/architecture.md, so what is printed there is what holds.</summary>
+/// <summary>A folder uses only folders that stand below it. The layers are read from docs/contribute/architecture.md, so what is printed there is what holds.</summary>
 public sealed class LayersTests
 {
     private static readonly (string Project, Assembly Assembly)[] Projects =
@@ -24,10 +24,10 @@ public sealed class LayersTests
         string[] layers = ReadLayers(project.Project);
         IReadOnlyList<TypeUse> uses = TypeUses.Of(project.Assembly);
         string[] folders = [.. uses.SelectMany(use => new[] { Name(use.Folder), Name(use.UsedFolder) }).Distinct()];
-        Assert.That(folders.Except(layers), Is.Empty, "folders without a floor in docs/contribute/architecture.md");
-        Assert.That(layers.Except(folders), Is.Empty, "floors in docs/contribute/architecture.md without a folder");
+        Assert.That(folders.Except(layers), Is.Empty, "folders without a layer in docs/contribute/architecture.md");
+        Assert.That(layers.Except(folders), Is.Empty, "layers in docs/contribute/architecture.md without a folder");
 
-        // The list stands as a house does: the highest floor first.
+        // The list has the highest layer first.
         string[] broken =
         [
             .. uses.Where(use => Array.IndexOf(layers, Name(use.UsedFolder)) < Array.IndexOf(layers, Name(use.Folder)))

@@ -195,7 +195,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
                 LoomErrorCode.Overloaded,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"the answer needs {needed:N0} bytes of memory, and other large answers take the {bytes:N0} that there are for them. Nothing was read. Read it in pages, with a limit, try again, or raise --answer-memory-bytes."
+                    $"the answer needs {needed:N0} bytes of memory, and other large answers take the {bytes:N0} that there are for them. Nothing was read. Read it in pages, with a limit, try again, or raise --response-memory-bytes."
                 )
             )
         );

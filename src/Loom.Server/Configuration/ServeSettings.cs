@@ -33,7 +33,7 @@ internal sealed record ServeSettings
     public bool EnableGateway { get; init; } = true;
 
     /// <summary>The page at /loom.</summary>
-    public bool EnablePage { get; init; } = true;
+    public bool EnableDashboard { get; init; } = true;
 
     /// <summary>Origins whose pages may call; *: all.</summary>
     public IReadOnlyList<string> Cors { get; init; } = [];
@@ -101,7 +101,7 @@ internal sealed record ServeSettings
         {
             MaxTxnOperations = sources.Number<int>("max-txn-ops"),
             MaxRequestBytes = sources.Number<int>("max-request-bytes"),
-            ResponseMemoryBytes = sources.Number<long>("answer-memory-bytes"),
+            ResponseMemoryBytes = sources.Number<long>("response-memory-bytes"),
         };
         TlsSettings clientTls = new(sources, "", "client");
         TlsSettings peerTls = new(sources, "peer-", "peer");
@@ -125,7 +125,7 @@ internal sealed record ServeSettings
             ExtensiveMetrics = sources.OneOf("metrics", "basic", "extensive") == "extensive",
             Tracing = TracingSettings.Read(sources),
             EnableGateway = sources.IsOn("enable-grpc-gateway"),
-            EnablePage = sources.IsOn("enable-page"),
+            EnableDashboard = sources.IsOn("enable-dashboard"),
             Cors = Words(sources.Text("cors"), none: []),
             HostWhitelist = Words(sources.Text("host-whitelist"), none: ["*"]),
             EtcdVersion = ReadVersion(sources),

@@ -30,7 +30,7 @@ internal static class SettingTable
         Setting.Of("election-timeout", Milliseconds, RaftOptionTable.ElectionTimeout),
         Setting.Of("max-txn-ops", Integer, StoreOptionTable.MaxTransactionOperations),
         Setting.Of("max-request-bytes", Bytes, EtcdLimits.RequestBytes),
-        Setting.Of("answer-memory-bytes", Bytes, EtcdLimits.ResponseMemory),
+        Setting.Of("response-memory-bytes", Bytes, EtcdLimits.ResponseMemory),
         Setting.Of("max-concurrent-streams", Integer, NodeOptionTable.MaxConcurrentStreams),
         Setting.Of("grpc-keepalive-interval", Duration, NodeOptionTable.KeepAliveInterval),
         Setting.Of("grpc-keepalive-timeout", Duration, NodeOptionTable.KeepAliveTimeout),
@@ -69,7 +69,7 @@ internal static class SettingTable
             Option = StoreOptionTable.WatchProgressInterval,
         },
         new("enable-grpc-gateway", SettingKind.Boolean, Works, "true", "serve the API as JSON too, under /v3/"),
-        new("enable-page", SettingKind.Boolean, Works, "true", "serve the page for operators at /loom"),
+        new("enable-dashboard", SettingKind.Boolean, Works, "true", "serve the page for operators at /loom"),
         new("metrics", Text, Works, "basic", "basic, or extensive: with the times of calls"),
         new(
             "listen-metrics-urls",
@@ -197,7 +197,7 @@ internal static class SettingTable
             "majority",
             $"{RaftOptionTable.PlacementGoal.Help}: two-datacenters or majority"
         ),
-        Setting.Of("autopilot-patience", Duration, RaftOptionTable.AutopilotFailoverDelay),
+        Setting.Of("autopilot-failover-delay", Duration, RaftOptionTable.AutopilotFailoverDelay),
         new("preferred-datacenters", Text, Works, "", $"{RaftOptionTable.PreferredDatacenters.Help}, with commas"),
         new(
             "exit-with-stdin",
@@ -316,6 +316,15 @@ internal static class SettingTable
         s => s.Variable,
         StringComparer.Ordinal
     );
+
+    /// <summary>Names that a setting had before, and its name today. They still work, with a warning.</summary>
+    public static IReadOnlyDictionary<string, string> FormerNames { get; } =
+        new Dictionary<string, string>
+        {
+            ["answer-memory-bytes"] = "response-memory-bytes",
+            ["autopilot-patience"] = "autopilot-failover-delay",
+            ["enable-page"] = "enable-dashboard",
+        };
 
     public static Setting? Find(string name) => ByName.GetValueOrDefault(name);
 

@@ -42,7 +42,7 @@ internal static class StoreSettings
 
             // As etcd's.
             RequestTimeout = TimeSpan.FromSeconds(5) + (2 * election),
-            AutopilotFailoverDelay = sources.Duration("autopilot-patience"),
+            AutopilotFailoverDelay = sources.Duration("autopilot-failover-delay"),
             PreferredDatacenters = sources
                 .Text("preferred-datacenters")
                 .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),

@@ -48,7 +48,7 @@ internal sealed class CrossOrigin(ServeSettings settings)
         }
 
         // The page takes requests of its own origin only, whatever --cors says.
-        if (settings.EnablePage && LoomDashboard.Serves(context.Request.Path))
+        if (settings.EnableDashboard && LoomDashboard.Serves(context.Request.Path))
         {
             return next(context);
         }

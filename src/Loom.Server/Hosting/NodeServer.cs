@@ -137,7 +137,7 @@ internal sealed class NodeServer : IAsyncDisposable
                 bodies,
                 settings.EnableGateway ? new JsonGateway(settings.Limits, budget) : null
             );
-            if (settings.EnablePage)
+            if (settings.EnableDashboard)
             {
                 LoomDashboard.Map(application, store, settings.HostWhitelist, budget);
             }

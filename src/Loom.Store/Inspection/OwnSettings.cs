@@ -8,6 +8,9 @@ namespace Loom.Store.Inspection;
 /// <summary>The settings of this member as facts.</summary>
 internal static class OwnSettings
 {
+    /// <summary>The former name of the option. Members of different versions compare their settings by it.</summary>
+    public const string FailoverDelayKey = "AutopilotPatience";
+
     /// <summary>Each is named here on purpose: bug reports carry them, and the cluster's token must stay out.</summary>
     public static SortedDictionary<string, string> Of(LoomOptions options) =>
         new(StringComparer.Ordinal)
@@ -25,7 +28,7 @@ internal static class OwnSettings
             [nameof(options.HeartbeatInterval)] = OptionText.Duration(options.HeartbeatInterval),
             [nameof(options.ElectionTimeout)] = OptionText.Duration(options.ElectionTimeout),
             [nameof(options.RequestTimeout)] = OptionText.Duration(options.RequestTimeout),
-            [nameof(options.AutopilotFailoverDelay)] = OptionText.Duration(options.AutopilotFailoverDelay),
+            [FailoverDelayKey] = OptionText.Duration(options.AutopilotFailoverDelay),
             [nameof(options.PreferredDatacenters)] = string.Join(',', options.PreferredDatacenters),
             [nameof(options.MaxRequestBytes)] = OptionText.Count(options.MaxRequestBytes),
             [nameof(options.MaxTransactionOperations)] = OptionText.Count(options.MaxTransactionOperations),

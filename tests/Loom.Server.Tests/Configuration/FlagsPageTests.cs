@@ -15,7 +15,7 @@ internal sealed class FlagsPageTests
     private static readonly string[] Ours =
     [
         "datacenter",
-        "enable-page",
+        "enable-dashboard",
         "placement-goal",
         "min-free-disk-bytes",
         "audit-retention-bytes",
@@ -24,7 +24,7 @@ internal sealed class FlagsPageTests
         "backup-key-file",
         "backup-keep",
         "backup-keep-days",
-        "autopilot-patience",
+        "autopilot-failover-delay",
         "reported-etcd-version",
         "preferred-datacenters",
     ];

@@ -160,7 +160,7 @@ internal sealed class SeededFaultsTests
     public async Task Faults_of_members_and_of_placement()
     {
         using Ward ward = new("http", "east@east", "west@west", "south@south", "east2@east/standby");
-        string[] still = ["--autopilot-patience", "0"];
+        string[] still = ["--autopilot-failover-delay", "0"];
         ward.Start("east", still);
         DoctorRun alone = await ward.UntilAsync(run => run.Names("not-ready"));
         Assert.That(alone.Run.Code, Is.EqualTo(9));

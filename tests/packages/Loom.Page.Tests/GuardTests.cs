@@ -31,7 +31,7 @@ internal sealed class GuardTests : BrowserTest
     public async Task The_page_can_be_turned_off()
     {
         await using Fleet fleet = await new Fleet { Page = page => page.Enabled = false }.StartAsync("east1");
-        (LoomProcess node, string url) = await LoomProcess.ServeAsync("--enable-page=false");
+        (LoomProcess node, string url) = await LoomProcess.ServeAsync("--enable-dashboard=false");
         using (node)
         {
             foreach (string page in (string[])[fleet.Url("east1"), url + "/loom"])

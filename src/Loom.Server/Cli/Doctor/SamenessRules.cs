@@ -1,4 +1,5 @@
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Doctor;
 
@@ -12,7 +13,7 @@ internal static class SamenessRules
         (nameof(LoomOptions.ElectionTimeout), "--election-timeout"),
         (nameof(LoomOptions.QuotaBytes), "--quota-backend-bytes"),
         (nameof(LoomOptions.MaxTransactionOperations), "--max-txn-ops"),
-        (nameof(LoomOptions.AutopilotFailoverDelay), "--autopilot-patience"),
+        (nameof(LoomOptions.AutopilotFailoverDelay), "--autopilot-failover-delay"),
         (nameof(LoomOptions.PreferredDatacenters), "--preferred-datacenters"),
         (nameof(LoomOptions.AutoCompactionPeriod), "--auto-compaction-retention"),
         (nameof(LoomOptions.AutoCompactionRevisions), "--auto-compaction-retention"),
@@ -42,8 +43,9 @@ internal static class SamenessRules
     {
         foreach ((string option, string flag) in Shared)
         {
+            string key = option == nameof(LoomOptions.AutopilotFailoverDelay) ? OwnSettings.FailoverDelayKey : option;
             if (
-                Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(option)))) is
+                Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(key)))) is
                 { } values
             )
             {

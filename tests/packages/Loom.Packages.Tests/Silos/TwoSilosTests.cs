@@ -172,7 +172,7 @@ internal sealed class TwoSilosTests
                         $"{m.Name}@{m.Datacenter}{(m.Role == MemberRole.Standby ? "/standby" : "")}={m.PeerUrls[0]}"
                     )
                 ),
-            "--autopilot-patience=1h",
+            "--autopilot-failover-delay=1h",
             "--election-timeout=5s",
             "--exit-with-stdin"
         );
