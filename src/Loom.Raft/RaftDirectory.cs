@@ -7,7 +7,7 @@ namespace Loom.Raft;
 /// A member's data directory, to be looked at while no member runs in it: it is locked until this is disposed of, and
 /// not one byte of it is changed.
 /// </summary>
-public sealed class RaftDirectory : IDisposable
+internal sealed class RaftDirectory : IDisposable
 {
     private readonly DirectoryLock? hold;
 

@@ -131,7 +131,7 @@ public sealed class RaftNode : IRaftNode
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>A consistent picture of this replica, cheap to read.</summary>
     public RaftNodeStatus Status => host.Status();
 
     /// <summary>
@@ -144,19 +144,32 @@ public sealed class RaftNode : IRaftNode
     /// <summary>The token of the cluster, as the data directory has it. The options may have none.</summary>
     public string ClusterToken => host.Token;
 
-    /// <inheritdoc/>
+    /// <summary>The configuration in force here.</summary>
     public Configuration Configuration => host.Board.Configuration;
 
     /// <inheritdoc/>
-    public MemberRpc Rpc => host.Rpc;
+    MemberRpc IRaftNode.Rpc => Rpc;
 
-    /// <inheritdoc/>
+    internal MemberRpc Rpc => host.Rpc;
+
+    /// <summary>
+    /// Proposes a payload and completes when THIS replica has applied it, so the caller reads its own write here.
+    /// It is then flushed on a majority.
+    /// Exactly once: retries across leader changes are deduplicated by the node's session.
+    /// Cancelling stops the waiting, not the write.
+    /// </summary>
+    /// <exception cref="RaftException">Outcome says NotApplied or Unknown.</exception>
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         CancellationToken cancellationToken = default
     ) => ProposeAsync(payload, isReserved: false, cancellationToken);
 
-    /// <inheritdoc/>
+    /// <summary>As <see cref="ProposeAsync(ReadOnlyMemory{byte}, CancellationToken)"/>.</summary>
+    /// <param name="payload">The machine's bytes.</param>
+    /// <param name="isReserved">Where queues are full it is admitted into their reserve: for what gives space
+    /// back, and for what must not starve.</param>
+    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <exception cref="RaftException">Outcome says NotApplied or Unknown.</exception>
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         bool isReserved,
@@ -169,11 +182,18 @@ public sealed class RaftNode : IRaftNode
             : ProposeOnceFormedAsync(payload, priority, cancellationToken);
     }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Linearizable barrier: completes once this replica has applied everything that was committed before the call.
+    /// Returns the read index.
+    /// </summary>
+    /// <exception cref="RaftException">NoQuorum, DeadlineExceeded, Stopped, Failed.</exception>
     public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
         host.IsFormed ? ReadBarrier(cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Hands leadership to a voter: the named one, or the best one when none is named. Completes when another member
+    /// leads.
+    /// </summary>
     public async ValueTask TransferLeadershipAsync(
         MemberId target = default,
         CancellationToken cancellationToken = default
@@ -188,7 +208,14 @@ public sealed class RaftNode : IRaftNode
         _ = await call.Task.AsTask().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Changes the members of the running cluster. Any member takes the call. Completes when the change is committed and
+    /// in force here, and returns the configuration then. A new member does not vote before it has the data.
+    /// </summary>
+    /// <exception cref="MembershipRefusedException">The change contradicts the members as they are; nothing was
+    /// changed.</exception>
+    /// <exception cref="RaftException">Outcome Unknown: the change may still be made; ask for it again, which changes
+    /// nothing where it is made already.</exception>
     public async ValueTask<Configuration> ChangeMembersAsync(
         MembershipChange change,
         CancellationToken cancellationToken = default
@@ -208,7 +235,10 @@ public sealed class RaftNode : IRaftNode
     }
 
     /// <inheritdoc/>
-    public async ValueTask<RaftSnapshot> CaptureSnapshotAsync(CancellationToken cancellationToken = default)
+    ValueTask<RaftSnapshot> IRaftNode.CaptureSnapshotAsync(CancellationToken cancellationToken) =>
+        CaptureSnapshotAsync(cancellationToken);
+
+    internal async ValueTask<RaftSnapshot> CaptureSnapshotAsync(CancellationToken cancellationToken = default)
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
         CapturedSnapshot captured = await captures.TakeAsync(cancellationToken).ConfigureAwait(false);
@@ -225,7 +255,7 @@ public sealed class RaftNode : IRaftNode
     /// When the entry with this index and term passed this member. The member remembers its last 8,192 batches, in
     /// memory. The call takes no lock and does not hold writes up.
     /// </summary>
-    public EntryTimes TimesOf(long index, long term) => host.History?.Of(index, term) ?? new EntryTimes();
+    internal EntryTimes TimesOf(long index, long term) => host.History?.Of(index, term) ?? new EntryTimes();
 
     /// <summary>Completes once this replica knows a leader: the cluster is formed and has a quorum.</summary>
     /// <exception cref="RaftException">Failed or Stopped.</exception>

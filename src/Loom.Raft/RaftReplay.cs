@@ -14,7 +14,7 @@ namespace Loom.Raft;
 /// all of it, so this is the most that the directory can give. Nothing in the directory changes.
 /// Where the log is damaged, what is left is the state of the newest checkpoint. One thread.
 /// </summary>
-public sealed class RaftReplay : IDisposable
+internal sealed class RaftReplay : IDisposable
 {
     private const long BatchBytes = 4L << 20;
 

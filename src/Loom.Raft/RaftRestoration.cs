@@ -15,7 +15,7 @@ namespace Loom.Raft;
 /// another one, or not at all, is refused by name.
 /// Sessions of the old cluster end: what its members still have under way is refused here, never applied a second time.
 /// </summary>
-public sealed class RaftRestoration : IDisposable
+internal sealed class RaftRestoration : IDisposable
 {
     private const string Mounted = "lost+found";
 

@@ -5,7 +5,7 @@ namespace Loom.Raft;
 /// backup is made of. One thread at a time.
 /// It keeps history that compaction would free, for ten minutes at most: dispose of it soon.
 /// </summary>
-public sealed class RaftSnapshot : IDisposable
+internal sealed class RaftSnapshot : IDisposable
 {
     private readonly Action? release;
     private int disposed;

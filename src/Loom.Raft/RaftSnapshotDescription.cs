@@ -4,7 +4,7 @@ using Loom.Raft.Snapshots;
 namespace Loom.Raft;
 
 /// <summary>What a snapshot says of itself (<see cref="RaftSnapshot.Manifest"/>), read back.</summary>
-public sealed record RaftSnapshotDescription
+internal sealed record RaftSnapshotDescription
 {
     /// <summary>Length of the longest manifest that is read.</summary>
     public const int MaxManifestBytes = SnapshotManifestCodec.MaxBytes;

@@ -18,7 +18,7 @@ namespace Loom.TestSupport;
 /// are not about consensus.
 /// <see cref="Fault"/> makes the next calls fail as a real node would.
 /// </summary>
-public sealed class ImmediateNode : IRaftNode
+internal sealed class ImmediateNode : IRaftNode
 {
     private const ulong Cluster = 0xC1;
     private static readonly MemberId Self = new(0x1001);

@@ -10,4 +10,10 @@ namespace Loom.Raft;
 /// log.</param>
 /// <param name="Body">The proposer's bytes (see Proposals/Envelope). GC-owned and never changed after the
 /// append.</param>
-public readonly record struct Entry(long Index, long Term, EntryKind Kind, long ClusterTime, ReadOnlyMemory<byte> Body);
+internal readonly record struct Entry(
+    long Index,
+    long Term,
+    EntryKind Kind,
+    long ClusterTime,
+    ReadOnlyMemory<byte> Body
+);

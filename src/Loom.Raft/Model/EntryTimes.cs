@@ -4,7 +4,7 @@ namespace Loom.Raft;
 /// When one entry passed one member. Times are nanoseconds of that member's monotonic clock. Never compare them with the
 /// times of another member. A time is null if it has not come yet, or if the member has forgotten it.
 /// </summary>
-public sealed record EntryTimes
+internal sealed record EntryTimes
 {
     /// <summary>The member that appended the entry first: the leader of its term. None: not known here.</summary>
     public MemberId Leader { get; init; }

@@ -6,4 +6,4 @@ namespace Loom.Raft;
 /// <param name="RoundTrip">From sending the request to receiving the response. It includes the member's work, but not the
 /// making of a connection. Zero if there is a <paramref name="Problem"/>.</param>
 /// <param name="Problem">Null if the member answered. Else a sentence that says why it did not.</param>
-public sealed record MemberResponse(Member Member, ReadOnlyMemory<byte> Bytes, TimeSpan RoundTrip, string? Problem);
+internal sealed record MemberResponse(Member Member, ReadOnlyMemory<byte> Bytes, TimeSpan RoundTrip, string? Problem);

@@ -17,8 +17,7 @@ public enum MemberRole : byte
     /// <summary>Catching up; not yet fit to serve.</summary>
     Learner = 3,
 
-    /// <summary>Reserved: votes without data.</summary>
-    Witness = 4,
+    // 4 is kept free for a witness, which votes without data.
 
     /// <summary>Catching up; the leader makes it a voter once it has the data.</summary>
     Joining = 5,

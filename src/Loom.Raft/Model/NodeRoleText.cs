@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Loom.Raft;
 
 /// <summary>The text of a role in logs, on the wire and in the JSON of a status: "leader".</summary>
-public sealed class NodeRoleText : JsonStringEnumConverter<NodeRole>
+internal sealed class NodeRoleText : JsonStringEnumConverter<NodeRole>
 {
     /// <summary>Writes the text of a role as JSON, and reads it.</summary>
     public NodeRoleText()

@@ -8,5 +8,5 @@ namespace Loom.Raft;
 public readonly record struct ProposalResult(long Index, Outcome Outcome, object? Result, bool Deduplicated)
 {
     /// <summary>When it passed this member. All zero where nothing is measured, as in the stores for tests.</summary>
-    public ProposalTimes Times { get; init; }
+    internal ProposalTimes Times { get; init; }
 }

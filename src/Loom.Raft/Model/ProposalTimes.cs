@@ -8,4 +8,4 @@ namespace Loom.Raft;
 /// <param name="Began">The caller proposed it.</param>
 /// <param name="Sent">It first left for a leader on another member. 0: it never did.</param>
 /// <param name="Ended">This member had applied it.</param>
-public readonly record struct ProposalTimes(long Term, long Began, long Sent, long Ended);
+internal readonly record struct ProposalTimes(long Term, long Began, long Sent, long Ended);

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Loom.Raft;
 
 /// <summary>What the identity and the log of a data directory say.</summary>
-public sealed record RaftDirectoryReport
+internal sealed record RaftDirectoryReport
 {
     /// <summary>Name of the member; null: the identity is missing or damaged.</summary>
     public string? Name { get; init; }

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace Loom.Raft;
 
 /// <summary>What a whole log says.</summary>
-public sealed record RaftLogReport
+internal sealed record RaftLogReport
 {
     /// <summary>Files.</summary>
     public required int Segments { get; init; }

@@ -111,7 +111,7 @@ public sealed class RaftNodeOptions
     /// For tests: frames received from a datacenter are held, in order per peer, for this time (the demo's WAN).
     /// Default empty.
     /// </summary>
-    public IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
+    internal IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
         new SortedDictionary<string, TimeSpan>(StringComparer.Ordinal);
 
     /// <summary>Where logs go. Default null: nowhere.</summary>

@@ -91,11 +91,11 @@ public sealed record RaftNodeStatus
     /// On the leader: voters that it hears, and that do not hear each other. Without this leader they may form no
     /// quorum. Elsewhere empty.
     /// </summary>
-    public IReadOnlyList<CutLink> CutLinks { get; init; } = [];
+    internal IReadOnlyList<CutLink> CutLinks { get; init; } = [];
 
     /// <summary>
     /// What may be lost from here on, e.g. "You can lose any one datacenter.": without <see cref="MissingVoters"/>
-    /// and across <see cref="CutLinks"/>, and what it was with all members well. Empty before formation.
+    /// and across links that are cut, and what it was with all members well. Empty before formation.
     /// </summary>
     public string Placement
     {

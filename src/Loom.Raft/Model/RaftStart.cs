@@ -1,7 +1,7 @@
 namespace Loom.Raft;
 
 /// <summary>One start of a member in its data directory.</summary>
-public sealed record RaftStart
+internal sealed record RaftStart
 {
     /// <summary>The member.</summary>
     public MemberId Member { get; init; }

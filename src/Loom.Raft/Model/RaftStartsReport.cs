@@ -6,7 +6,7 @@ namespace Loom.Raft;
 /// The starts that a data directory remembers: its own, and those of other members. They show which directory is an old
 /// copy.
 /// </summary>
-public sealed record RaftStartsReport
+internal sealed record RaftStartsReport
 {
     /// <summary>Its own last start.</summary>
     public required RaftStart Last { get; init; }

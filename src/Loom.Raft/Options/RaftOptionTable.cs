@@ -138,11 +138,4 @@ internal static class RaftOptionTable
         {
             Least = 1 << 20,
         };
-
-    public static OptionEntry TestPeerDelays { get; } =
-        new(
-            nameof(TestPeerDelays),
-            "empty",
-            "for tests: how long this member holds what it receives from a datacenter"
-        );
 }

@@ -11,7 +11,7 @@ namespace Loom.Raft;
 /// A request may arrive twice, so a handler must be safe to run twice. Every member of the cluster may ask; users are
 /// not checked. Topics that begin with <c>loom.</c> are Loom's own.
 /// </remarks>
-public sealed class MemberRpc
+internal sealed class MemberRpc
 {
     private readonly RpcHandlers own;
     private readonly Func<(MemberId Self, Configuration Members)> cluster;

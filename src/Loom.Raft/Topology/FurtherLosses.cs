@@ -6,7 +6,7 @@ namespace Loom.Raft;
 /// <summary>
 /// What may still be lost once some members are: the second request of the placement proof, with today's dead members.
 /// </summary>
-public static class FurtherLosses
+internal static class FurtherLosses
 {
     /// <summary>What may be lost from here on, in words for people.</summary>
     /// <param name="configuration">The configuration in force.</param>

@@ -6,7 +6,7 @@ namespace Loom.Raft;
 /// <param name="Question">Such as: Can any one datacenter be lost?</param>
 /// <param name="IsYes">The response.</param>
 /// <param name="Because">Where the answer is no, a counter-example; else empty.</param>
-public sealed record PlacementAnswer(string Question, bool IsYes, string Because)
+internal sealed record PlacementAnswer(string Question, bool IsYes, string Because)
 {
     /// <summary>The question and its response in one line.</summary>
     public override string ToString() => IsYes ? $"{Question} Yes." : $"{Question} No: {Because}.";

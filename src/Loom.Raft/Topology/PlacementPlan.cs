@@ -5,7 +5,7 @@ using Loom.Raft.Topology;
 namespace Loom.Raft;
 
 /// <summary>What a cluster that is being planned could lose, and what would make it able to lose a datacenter.</summary>
-public sealed class PlacementPlan
+internal sealed class PlacementPlan
 {
     private readonly PlacementFix? mend;
 

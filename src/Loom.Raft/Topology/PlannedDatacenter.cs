@@ -6,7 +6,7 @@ namespace Loom.Raft;
 /// <param name="Name">Its name.</param>
 /// <param name="Voters">Members that vote.</param>
 /// <param name="Standbys">Members that serve reads and do not vote.</param>
-public sealed record PlannedDatacenter(string Name, int Voters, int Standbys)
+internal sealed record PlannedDatacenter(string Name, int Voters, int Standbys)
 {
     /// <summary>As <c>loom plan</c> reads it: east:2, or east:1+1 with a standby.</summary>
     public override string ToString() =>

@@ -115,7 +115,9 @@ internal sealed class SettingSources
             string body = argument.StartsWith("--", StringComparison.Ordinal) ? argument[2..] : argument[1..];
             int equals = body.IndexOf('=', StringComparison.Ordinal);
             string name = equals < 0 ? body : body[..equals];
-            Setting setting = SettingTable.Find(name) ?? Renamed(name, "--" + name) ?? throw Unknown("--" + name, name, "--");
+            Setting setting = SettingTable.Find(name)
+                ?? Renamed(name, "--" + name)
+                ?? throw Unknown("--" + name, name, "--");
             string value;
             if (equals >= 0)
             {
@@ -153,7 +155,10 @@ internal sealed class SettingSources
         {
             string suffix = variable[prefix.Length..];
             string value = (string?)environment[variable] ?? "";
-            if ((SettingTable.FindVariable(suffix) ?? Renamed(suffix.Replace('_', '-').ToLowerInvariant(), variable)) is { } setting)
+            if (
+                (SettingTable.FindVariable(suffix) ?? Renamed(suffix.Replace('_', '-').ToLowerInvariant(), variable)) is
+                { } setting
+            )
             {
                 values.TryAdd(setting.Name, new SettingValue(value, variable));
             }

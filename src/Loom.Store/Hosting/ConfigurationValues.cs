@@ -50,12 +50,6 @@ internal static class ConfigurationValues
             ? text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             : [.. section.GetChildren().Select(Text)];
 
-    public static IReadOnlyDictionary<string, TimeSpan> Durations(IConfigurationSection section) =>
-        new SortedDictionary<string, TimeSpan>(
-            section.GetChildren().ToDictionary(child => child.Key, Duration, StringComparer.Ordinal),
-            StringComparer.Ordinal
-        );
-
     /// <summary>The text of <c>--initial-cluster</c>, the same in pieces, or an object for each member.</summary>
     public static IReadOnlyList<InitialMember> Members(IConfigurationSection section, List<string> errors)
     {

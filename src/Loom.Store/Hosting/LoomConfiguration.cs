@@ -69,8 +69,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(StoreOptionTable.DirectoryLockTimeout, (options, value) => options.DirectoryLockTimeout = value)
         .Add(StoreOptionTable.WatchProgressInterval, (options, value) => options.WatchProgressInterval = value)
         .Add(StoreOptionTable.AuthTokenTimeToLive, (options, value) => options.AuthTokenTimeToLive = value)
-        .Add(StoreOptionTable.PasswordCost, (options, value) => options.PasswordCost = value)
-        .Add(RaftOptionTable.TestPeerDelays.Name, Durations, (options, value) => options.TestPeerDelays = value);
+        .Add(StoreOptionTable.PasswordCost, (options, value) => options.PasswordCost = value);
 
     private readonly List<string> errors = [];
 

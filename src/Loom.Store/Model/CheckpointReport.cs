@@ -1,7 +1,7 @@
 namespace Loom.Store;
 
 /// <summary>A checkpoint of the records, as it was found.</summary>
-public sealed record CheckpointReport
+internal sealed record CheckpointReport
 {
     /// <summary>Its file.</summary>
     public required string File { get; init; }

@@ -246,7 +246,7 @@ public sealed class LoomOptions
     /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time. Default empty.
     /// </summary>
-    public IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
+    internal IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
         new SortedDictionary<string, TimeSpan>(StringComparer.Ordinal);
 
     /// <summary>Where logs go. Default null: nowhere.</summary>

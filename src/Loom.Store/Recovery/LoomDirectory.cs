@@ -10,7 +10,7 @@ namespace Loom.Store;
 /// Looks at the data directory of a member that does not run: every checksum, and whether a member would start from it.
 /// Nothing is changed.
 /// </summary>
-public static class LoomDirectory
+internal static class LoomDirectory
 {
     /// <summary>Reads the whole directory: as long as its files take. What is damaged is in the report.</summary>
     /// <exception cref="LoomException">CannotOpen: a member runs in it, or it is no data directory.</exception>

@@ -3,7 +3,7 @@ using Loom.Raft;
 namespace Loom.Store;
 
 /// <summary>What a data directory holds.</summary>
-public sealed record LoomDirectoryReport
+internal sealed record LoomDirectoryReport
 {
     /// <summary>The directory.</summary>
     public required string Path { get; init; }

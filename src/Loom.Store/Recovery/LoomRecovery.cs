@@ -12,7 +12,7 @@ namespace Loom.Store;
 /// Begins a new cluster from what a lost one has left, when no quorum of its data directories is left. The directories
 /// are only read.
 /// </summary>
-public static class LoomRecovery
+internal static class LoomRecovery
 {
     /// <summary>
     /// Reads the data directory of a member that does not run, and applies its log in memory up to the last entry. What

@@ -4,7 +4,7 @@ namespace Loom.Store;
 
 /// <summary>What stands against a new cluster that begins from surviving data directories.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<LoomRecoveryObstacle>))]
-public enum LoomRecoveryObstacle
+internal enum LoomRecoveryObstacle
 {
     /// <summary>Nothing.</summary>
     None,

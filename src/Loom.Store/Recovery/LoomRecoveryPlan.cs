@@ -4,7 +4,7 @@ namespace Loom.Store;
 /// Which of the surviving data directories a new cluster should begin from, and what that may cost. Decides only by what
 /// the directories say, so they may stand on different machines.
 /// </summary>
-public sealed record LoomRecoveryPlan
+internal sealed record LoomRecoveryPlan
 {
     /// <summary>
     /// The directories in the order in which they were given. One that another shows to be an old copy has a

@@ -6,7 +6,7 @@ namespace Loom.Store;
 /// What one data directory of a stopped member would give if a new cluster began from it: the state at the end of its
 /// log.
 /// </summary>
-public sealed record LoomSurvivor
+internal sealed record LoomSurvivor
 {
     /// <summary>The directory.</summary>
     public required string Path { get; init; }

@@ -142,7 +142,10 @@ public sealed partial class WordsTests
             .Where(file => !BuildOutput().IsMatch(file))
             .Order(StringComparer.Ordinal);
 
-    [GeneratedRegex(@"\b(somebody|whoever|nobody|anybody|(?<!-)patience|answerers?|dut(y|ies)|lanes?|judge[sd]?)\b", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        @"\b(somebody|whoever|nobody|anybody|(?<!-)patience|answerers?|dut(y|ies)|lanes?|judge[sd]?)\b",
+        RegexOptions.IgnoreCase
+    )]
     private static partial Regex NeverRight();
 
     /// <summary>The name of a rule of docs/contribute/protocol.md, such as L9.</summary>
