@@ -5,6 +5,7 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
@@ -209,6 +210,11 @@ internal sealed class LoomDashboard
                 "The member did not finish this call in time. A change may still take place: look before you repeat it."
             ),
         };
+        if (exception is LoomException { Code: LoomErrorCode code })
+        {
+            response.Headers[EtcdError.CodeTrailer] = LoomError.NameOf(code);
+        }
+
         response.ContentType = "text/plain; charset=utf-8";
         return response.WriteAsync(text + "\n");
     }

@@ -25,7 +25,7 @@ internal sealed class AutopilotTask
     public MemberHealth Members { get; }
 
     /// <summary>What it would do now and why, for people; null: this member does not lead.</summary>
-    public string? Advice { get; private set; }
+    public AutopilotAdvice? Advice { get; private set; }
 
     /// <summary>This member does not lead.</summary>
     public void Rest()
@@ -46,7 +46,9 @@ internal sealed class AutopilotTask
             core.Configuration,
             isSettled: core.Configurations[^1].Index <= core.Commit && !core.Transferring
         );
-        Advice = isOn ? advice.Reason : $"The autopilot is switched off. If it were on: {advice.Reason}";
+        Advice = isOn
+            ? advice
+            : new AutopilotAdvice(null, $"The autopilot is switched off. If it were on: {advice.Reason}");
         return isOn && advice.Change is { } change ? new ProposedChange(change, advice.Reason) : null;
     }
 }

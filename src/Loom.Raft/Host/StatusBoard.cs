@@ -1,3 +1,5 @@
+using Loom.Raft.Topology;
+
 namespace Loom.Raft.Host;
 
 /// <summary>
@@ -26,7 +28,7 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
     public bool HasFailed => hasFailed;
 
     /// <summary>What the autopilot would do, for the next status; the loop writes it. Null: this member does not lead.</summary>
-    public string? Autopilot { get; set; }
+    public AutopilotAdvice? Autopilot { get; set; }
 
     /// <summary>Times the loop was more than E/4 late (N4).</summary>
     public long LoopStalls
@@ -56,7 +58,12 @@ internal sealed class StatusBoard(MemberId self, Configuration configuration)
             (lastLeader, lastLeaderTerm) = (next.Leader, next.Term);
             _ = Interlocked.Increment(ref leaderChanges);
         }
-        status = next with { LazyPlacement = placement, Autopilot = Autopilot };
+        status = next with
+        {
+            LazyPlacement = placement,
+            Autopilot = Autopilot?.Reason,
+            IsAutopilotIdle = Autopilot == AutopilotAdvice.Idle,
+        };
         inForce = configuration;
         // Pairs with the lock in Changed: without it this read may pass the write of the status (on x86 too), and a
         // waiter that asked in between sleeps on.

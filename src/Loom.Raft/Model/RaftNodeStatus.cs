@@ -111,6 +111,9 @@ public sealed record RaftNodeStatus
     /// </summary>
     public string? Autopilot { get; init; }
 
+    /// <summary>This member leads, and its autopilot is on and has nothing to do.</summary>
+    internal bool IsAutopilotIdle { get; init; }
+
     /// <summary>
     /// What keeps this member from taking part: whom formation waits for, or who refuses it and why (wrong token, an
     /// emptied directory, …). Null: nothing.

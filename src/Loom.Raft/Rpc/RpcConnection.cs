@@ -55,8 +55,7 @@ internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDispo
         e switch
         {
             SocketException => $"cannot be reached: {e.Message}",
-            WireException when e.Message == ChannelHandshake.UnknownChannel(ChannelKind.Rpc) =>
-                "runs an older version of Loom, which answers no questions",
+            WireException { IsUnknownChannel: true } => "runs an older version of Loom, which answers no questions",
             _ => $"did not answer: {e.Message}",
         };
 }

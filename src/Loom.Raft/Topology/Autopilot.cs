@@ -118,15 +118,14 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
     {
         Member? silent = current.Members.FirstOrDefault(m => m.Role == MemberRole.Voter && !members.IsWell(m.Id));
         Member? suspended = current.Members.FirstOrDefault(m => m.Role == MemberRole.Suspended);
-        return new AutopilotAdvice(
-            null,
+        string? reason =
             silent is not null && !current.Members.Any(m => m.Role.IsStandby())
-                    ? $"{silent.Name} cannot be counted on now, and there is no standby that could get its vote."
-                : silent is not null
-                    ? $"{silent.Name} cannot be counted on now. After {AutopilotAdvice.Text(timeout)} of that, standbys stand in for it."
-                : suspended is not null
-                    ? $"{suspended.Name} cannot be counted on now, and has no vote. It gets its vote again when it has been well for {AutopilotAdvice.Text(returns.Delay)}."
-                : Promotion.WhyHeldBack(current) ?? "Nothing to do: every voter is heard."
-        );
+                ? $"{silent.Name} cannot be counted on now, and there is no standby that could get its vote."
+            : silent is not null
+                ? $"{silent.Name} cannot be counted on now. After {AutopilotAdvice.Text(timeout)} of that, standbys stand in for it."
+            : suspended is not null
+                ? $"{suspended.Name} cannot be counted on now, and has no vote. It gets its vote again when it has been well for {AutopilotAdvice.Text(returns.Delay)}."
+            : Promotion.WhyHeldBack(current);
+        return reason is null ? AutopilotAdvice.Idle : new AutopilotAdvice(null, reason);
     }
 }

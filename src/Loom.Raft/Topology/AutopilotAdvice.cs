@@ -7,6 +7,8 @@ namespace Loom.Raft.Topology;
 /// <param name="Reason">One or two sentences, also where there is nothing to do.</param>
 internal sealed record AutopilotAdvice(Configuration? Change, string Reason)
 {
+    public static AutopilotAdvice Idle { get; } = new(null, "Nothing to do: every voter is heard.");
+
     public static string Names(IEnumerable<Member> members) =>
         CounterExample.Listed([.. members.Select(m => m.Name).Order(StringComparer.Ordinal)]);
 

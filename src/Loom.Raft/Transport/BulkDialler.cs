@@ -27,16 +27,18 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
             wire = PeerTls.Dial(socket, at, context.Tls, deadline, context.Now);
             HelloResponse response = ChannelHandshake.Ask(wire, context.Gate.Hello(id, channel), deadline, context.Now);
             // An older member knows no requests. That says nothing about its place in the cluster.
-            HelloResponse outcome =
+            bool isUnknown =
                 response.Reason == ChannelHandshake.UnknownChannel(channel)
-                && response.Verdict == HelloVerdict.Unavailable
-                    ? response
-                    : context.Gate.Answered(id, response);
+                && response.Verdict == HelloVerdict.Unavailable;
+            HelloResponse outcome = isUnknown ? response : context.Gate.Answered(id, response);
             if (outcome.Verdict != HelloVerdict.Accepted)
             {
                 throw new WireException(
                     outcome.Verdict == HelloVerdict.Forming ? "it is not formed yet" : outcome.Reason
-                );
+                )
+                {
+                    IsUnknownChannel = isUnknown,
+                };
             }
             wire.EndHandshake(settings.BulkSilenceLimit, settings.SilenceLimit);
             return new BulkConnection(wire, id, settings.BulkSilenceLimit);

@@ -11,8 +11,8 @@ internal static class ChannelHandshake
 {
     public static ReadOnlySpan<byte> Magic => "LOOMPEER"u8;
 
-    /// <summary>Why a channel is refused. Older members say the same words.</summary>
-    public static string UnknownChannel(ChannelKind channel) => $"channel {(byte)channel} is not known here";
+    /// <summary>Why a channel is refused. Older members send and compare these exact words.</summary>
+    public static string UnknownChannel(ChannelKind channel) => $"lane {(byte)channel} is not known here";
 
     /// <summary>Dialling side.</summary>
     public static HelloResponse Ask(ChannelWire wire, PeerHello hello, long deadline, Func<long> now)

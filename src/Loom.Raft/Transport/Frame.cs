@@ -52,7 +52,11 @@ internal enum FrameKind : byte
 }
 
 /// <summary>A peer sent bytes that no correct peer sends: the connection is closed, nothing else happens.</summary>
-internal sealed class WireException(string message) : IOException(message);
+internal sealed class WireException(string message) : IOException(message)
+{
+    /// <summary>The peer is older, and refused a kind of channel that it does not know.</summary>
+    public bool IsUnknownChannel { get; init; }
+}
 
 /// <summary>
 /// The unit of all channels. Everything is little-endian:

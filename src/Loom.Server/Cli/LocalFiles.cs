@@ -16,7 +16,8 @@ internal static class LocalFiles
         }
         catch (LoomException exception)
         {
-            throw Failure(exception);
+            // The store's messages hold the fix already.
+            throw new CommandException(ExitCode.Failure, exception.Text, null, LoomError.NameOf(exception.Code));
         }
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -30,18 +31,5 @@ internal static class LocalFiles
                 "check that this user may read and write there, and that there is space"
             );
         }
-    }
-
-    /// <summary>The store's messages hold code, cause and fix already.</summary>
-    private static CommandException Failure(LoomException exception)
-    {
-        string code = LoomError.NameOf(exception.Code);
-        bool own = exception.Message.StartsWith(code, StringComparison.Ordinal);
-        return new CommandException(
-            ExitCode.Failure,
-            own ? exception.Message[code.Length..].TrimStart(':', ' ') : exception.Message,
-            own ? null : ErrorText.Hint(code),
-            code
-        );
     }
 }

@@ -16,18 +16,9 @@ internal static class ErrorText
         }
     }
 
-    /// <summary>The store's messages hold code, cause, outcome and fix already.</summary>
-    public static void Write(TextWriter output, LoomException exception)
-    {
-        string code = LoomError.NameOf(exception.Code);
-        bool own = exception.Message.StartsWith(code, StringComparison.Ordinal);
-        Write(
-            output,
-            own ? exception.Message[code.Length..].TrimStart(':', ' ') : exception.Message,
-            own ? null : Hint(code),
-            code
-        );
-    }
+    /// <summary>The store's messages hold cause, outcome and fix already.</summary>
+    public static void Write(TextWriter output, LoomException exception) =>
+        Write(output, exception.Text, null, LoomError.NameOf(exception.Code));
 
     /// <summary>The explanation of LOOM1007, or of 1007.</summary>
     public static LoomError? Find(string code) =>

@@ -309,15 +309,10 @@ internal sealed class NodeServer : IAsyncDisposable
     private static ConfigurationException CannotBind(Exception exception, ServeSettings settings)
     {
         string urls = string.Join(" and ", settings.ListenClientUrls.Concat(settings.ListenMetricsUrls));
-        SocketError? error = (
-            exception as SocketException
-            ?? exception.InnerException as SocketException
-            ?? exception.InnerException?.InnerException as SocketException
-        )?.SocketErrorCode;
+        SocketError? error = (exception.GetBaseException() as SocketException)?.SocketErrorCode;
         return error switch
         {
             SocketError.AddressAlreadyInUse => InUse(urls),
-            null when exception.Message.Contains("in use", StringComparison.Ordinal) => InUse(urls),
             SocketError.AccessDenied => new ConfigurationException(
                 $"no permission to listen on {urls}",
                 "choose a port above 1023, or grant CAP_NET_BIND_SERVICE"

@@ -84,6 +84,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
         json.WriteNumber("diskFree", status.DiskFreeBytes);
         json.WriteString("trouble", raft.Failure ?? raft.LogPause ?? raft.ApplyPause ?? status.SpaceRefusal);
         json.WriteString("autopilot", raft.Autopilot);
+        json.WriteBoolean("autopilotIdle", raft.IsAutopilotIdle);
         if (raft.Snapshot is { EstimatedBytes: > 0 } copy)
         {
             json.WriteNumber("copied", Math.Min(1, (double)copy.Bytes / copy.EstimatedBytes));

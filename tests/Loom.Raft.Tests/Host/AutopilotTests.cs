@@ -19,6 +19,7 @@ public sealed class AutopilotTests
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();
         Assert.That(() => cluster[leader].Status.FeatureLevel, Is.AtLeast(FeatureLevel.StandIns).After(60_000, 10));
+        Assert.That(() => cluster[leader].Status.IsAutopilotIdle, Is.True.After(60_000, 10));
         string[] followers = [.. cluster.List.Take(3).Select(m => m.Name).Where(name => name != leader)];
         (string lost, string next) = (followers[0], followers[1]);
         await cluster.StopAsync(lost);
@@ -49,6 +50,7 @@ public sealed class AutopilotTests
             Is.EqualTo("The autopilot is switched off. If it were on: Nothing to do: every voter is heard.")
                 .After(60_000, 10)
         );
+        Assert.That(leader.Status.IsAutopilotIdle, Is.False, "the dashboard must say that it is off");
     }
 
     private static RealCluster Create(TimeSpan timeout) =>

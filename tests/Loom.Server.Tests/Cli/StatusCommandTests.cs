@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Loom.Raft;
+using Loom.Server.Tests.Etcd;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
 
@@ -63,6 +64,15 @@ internal sealed class StatusCommandTests
                 run => (run.Code, run.Output) == (0, "Nothing to do: every voter is heard.\n")
             );
         }
+    }
+
+    [TestCase("status", "this server speaks etcd's API but is no Loom node")]
+    [TestCase("doctor", "is no Loom node, or its version has no doctor")]
+    public async Task A_real_etcd_is_known_by_its_status_code(string command, string problem)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        CommandRun run = await CommandRun.OfAsync(command, "--endpoints", etcd.Endpoint, "--timeout", "60s");
+        Assert.That(run.Error, Does.Contain(problem));
     }
 
     private static async Task<(string Role, int Losses)> StatusAsync(

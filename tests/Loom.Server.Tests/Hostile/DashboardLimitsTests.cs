@@ -49,6 +49,15 @@ internal sealed class DashboardLimitsTests
     }
 
     /// <summary>Over HTTP/2, whose window of 64 KiB holds back a response that is not read.</summary>
+    [Test]
+    public async Task A_refusal_has_its_code_in_a_header()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using HttpClient http = new();
+        using HttpResponseMessage response = await CallAsync(http, node, "login", """{"user":"a","password":"b"}""");
+        Assert.That(response.Headers.GetValues("loom-code").Single(), Is.EqualTo("LOOM1065"));
+    }
+
     private static async Task<HttpResponseMessage> CallAsync(HttpClient http, TestNode node, string call, string body)
     {
         using HttpRequestMessage request = new(HttpMethod.Post, $"http://{node.Endpoint}/loom/api/{call}")

@@ -12,7 +12,7 @@ export function login(parent, hadSession) {
         done();
       } catch (error) {
         // The users were turned off meanwhile.
-        if (error.message.startsWith("LOOM1065")) return done();
+        if (error.code === "LOOM1065") return done();
         patch(answer, note("bad", error.status === 401 ? "The name or the password is wrong." : error.message));
       }
     };

@@ -47,7 +47,7 @@ export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : m
 
 function verdict({ verdict: { tone, headline, details }, members, alarms, leader }) {
   const nameOf = (id) => members.find((member) => member.id === id)?.name;
-  const autopilot = leader?.pulse?.autopilot;
+  const { autopilot, autopilotIdle } = leader?.pulse ?? {};
   const findings = [
     ...alarms.map(
       ({ kind, member }) => `Alarm ${kind}${nameOf(member) ? ` on ${nameOf(member)}` : ""}. ${ALARMS[kind] ?? ""}`,
@@ -67,7 +67,7 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
       h("h1", headline),
       details ? h("p", details) : null,
       !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
-      tone !== "good" && autopilot && !autopilot.startsWith("Nothing to do") ? h("p", `Autopilot: ${autopilot}`) : null,
+      tone !== "good" && autopilot && !autopilotIdle ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
       members.flatMap(({ name, warnings }) => warnings.map((text) => note("warn", `${name}: ${text}`))),
     ),

@@ -85,8 +85,9 @@ internal sealed class ClientTls
             RemoteCertificateValidationCallback = (_, shown, _, errors) =>
             {
                 TlsCheck check = new();
-                return check.Dialled(options, authorities, host, shown as X509Certificate2, errors)
-                    ? true
+                return check.Dialled(options, authorities, host, shown as X509Certificate2, errors) ? true
+                    : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
+                        ? throw new WrongHostException(check.Refusal)
                     : throw new AuthenticationException(check.Refusal);
             },
         };

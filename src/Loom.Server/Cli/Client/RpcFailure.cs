@@ -99,7 +99,10 @@ internal static class RpcFailure
                 ExitCode.Unreachable,
                 $"{endpoint} accepted no connection in time (--timeout), so nothing was sent",
                 "the node may be busy, or the network may drop packets; raise --timeout, or name another with --endpoints"
-            );
+            )
+            {
+                IsTimeout = true,
+            };
         }
 
         if (NeverConnected(exception))
@@ -136,7 +139,11 @@ internal static class RpcFailure
             write && outcome == "not-applied" ? Outcome(text, "not applied") : text,
             fix,
             code
-        );
+        )
+        {
+            IsUnimplemented = exception.StatusCode == StatusCode.Unimplemented,
+            IsTimeout = exception.Status is { StatusCode: StatusCode.DeadlineExceeded, Detail: "" },
+        };
     }
 
     /// <summary>What this side of the connection ended by itself comes without words.</summary>

@@ -62,18 +62,17 @@ internal static class TlsFailure
         {
             switch (inner)
             {
+                case WrongHostException:
+                    return new CommandException(
+                        ExitCode.Unreachable,
+                        $"{endpoint}: {inner.Message}",
+                        "name the member by a host that its certificate holds; for a try: --insecure-skip-tls-verify"
+                    );
                 case AuthenticationException when inner.Message.Contains("frame", StringComparison.Ordinal):
                     return new CommandException(
                         ExitCode.Unreachable,
                         $"{endpoint} does not speak TLS",
                         "write http:// before it, and leave --cacert, --cert and --key out"
-                    );
-                case AuthenticationException
-                    when inner.Message.Contains("not good for the host", StringComparison.Ordinal):
-                    return new CommandException(
-                        ExitCode.Unreachable,
-                        $"{endpoint}: {inner.Message}",
-                        "name the member by a host that its certificate holds; for a try: --insecure-skip-tls-verify"
                     );
                 case AuthenticationException:
                     return new CommandException(

@@ -162,10 +162,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     private void Note(Visit visit, CommandException failure)
     {
         string address = visit.Facts.Address;
-        if (
-            failure.Message.Contains("nimplemented", StringComparison.Ordinal)
-            || failure.Message.Contains("HTTP status code: 404", StringComparison.Ordinal)
-        )
+        if (failure.IsUnimplemented)
         {
             failure = new CommandException(
                 ExitCode.Failure,
@@ -177,8 +174,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         // These are about the caller or the node's version. They say nothing of the cluster's health.
         visit.Refusal = failure.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum ? null : failure;
         string problem =
-            failure.Message.Contains("(--timeout)", StringComparison.Ordinal)
-                ? $"{address} gave no answer within {Words.Time(wait.TotalMilliseconds)}"
+            failure.IsTimeout ? $"{address} gave no answer within {Words.Time(wait.TotalMilliseconds)}"
             : failure.Message.Contains(address, StringComparison.Ordinal) ? failure.Message
             : $"{address}: {failure.Message}";
         visit.Facts = visit.Facts with

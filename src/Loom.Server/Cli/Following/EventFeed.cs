@@ -139,17 +139,19 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
             return response;
         }
 
-        string reason = response.CancelReason;
-        bool Says(string text) => reason.EndsWith(text, StringComparison.Ordinal);
-        string? code =
-            Says(EtcdError.PermissionDenied) ? "LOOM1066"
-            : Says(EtcdError.UserEmpty) ? "LOOM1050"
-            : null;
+        string reason = EtcdError.TextOfDenial(response.CancelReason);
+        string? code = reason switch
+        {
+            EtcdError.PermissionDenied => "LOOM1066",
+            EtcdError.UserEmpty => "LOOM1050",
+            _ => null,
+        };
         throw response.CompactRevision > 0 ? new HistoryGoneException(Next, response.CompactRevision)
-        : Says(EtcdError.InvalidToken) ? new RpcException(new Status(StatusCode.Unauthenticated, reason))
+        : reason == EtcdError.InvalidToken
+            ? new RpcException(new Status(StatusCode.Unauthenticated, response.CancelReason))
         : new CommandException(
             ExitCode.Failure,
-            $"the watch is refused: {reason.Split("desc = ")[^1]}",
+            $"the watch is refused: {reason}",
             code is null ? null : ErrorText.Hint(code),
             code
         );

@@ -43,10 +43,7 @@ internal static class StatusCommand
                 )
                 .ConfigureAwait(false);
         }
-        catch (CommandException exception)
-            when (exception.ExitCode == ExitCode.Failure
-                && exception.Message.Contains("nimplemented", StringComparison.Ordinal)
-            )
+        catch (CommandException exception) when (exception.IsUnimplemented)
         {
             throw new CommandException(
                 ExitCode.Failure,
