@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 using Loom.Store;
@@ -96,12 +95,7 @@ internal static class BackupCommands
     {
         if (data.IsJson)
         {
-            data.Json(json =>
-            {
-                json.WriteString("file", path);
-                json.WriteString("key_id", ids[^1]);
-                DataWriter.Texts(json, "older_key_ids", ids.SkipLast(1));
-            });
+            data.Json(new BackupKeyOutput(path, ids[^1], ids.SkipLast(1)));
             return;
         }
 
@@ -115,37 +109,13 @@ internal static class BackupCommands
 
     private static void Write(DataWriter data, IReadOnlyList<LoomBackupFile> files)
     {
-        switch (data.Mode)
+        if (data.IsJson)
         {
-            case OutputMode.Json:
-                data.Json(json =>
-                {
-                    json.WriteStartArray("backups");
-                    foreach (LoomBackupFile file in files)
-                    {
-                        json.WriteStartObject();
-                        Write(json, file);
-                        json.WriteEndObject();
-                    }
-
-                    json.WriteEndArray();
-                });
-                break;
-            case OutputMode.JsonLines:
-                foreach (LoomBackupFile file in files)
-                {
-                    data.Json(json => Write(json, file));
-                }
-
-                break;
-            default:
-                data.Table(
-                    ["TIME", "MEMBER", "REVISION", "BYTES", "KEY ID", "FILE"],
-                    [.. files.Select(Row)],
-                    isWide: true
-                );
-                break;
+            data.JsonList(files.Select(Json), items => new BackupListOutput(items));
+            return;
         }
+
+        data.Table(["TIME", "MEMBER", "REVISION", "BYTES", "KEY ID", "FILE"], [.. files.Select(Row)], isWide: true);
     }
 
     private static string[] Row(LoomBackupFile file) =>
@@ -158,19 +128,16 @@ internal static class BackupCommands
             file.Path,
         ];
 
-    private static void Write(Utf8JsonWriter json, LoomBackupFile file)
-    {
-        json.WriteString("file", file.Path);
-        json.WriteString("time", Time(file));
-        json.WriteNumber("bytes", file.Bytes);
-        json.WriteString("key_id", file.KeyId);
-        if (file is { Revision.Number: long revision, ClusterId: { } cluster })
-        {
-            json.WriteString("member", file.Member);
-            json.WriteString("cluster_id", cluster.ToString("x", CultureInfo.InvariantCulture));
-            json.WriteNumber("revision", revision);
-        }
-    }
+    private static BackupFileOutput Json(LoomBackupFile file) =>
+        new(
+            file.Path,
+            Time(file),
+            file.Bytes,
+            file.KeyId,
+            file.Member,
+            file.ClusterId?.ToString("x", CultureInfo.InvariantCulture),
+            file.Revision?.Number
+        );
 
     private static string Time(LoomBackupFile file) =>
         file.Time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);

@@ -11,25 +11,7 @@ internal static class BackupText
     {
         if (data.IsJson)
         {
-            data.Json(json =>
-            {
-                json.WriteString("file", report.Path);
-                json.WriteNumber("revision", report.Revision.Number);
-                json.WriteNumber("compact_revision", report.CompactRevision.Number);
-                json.WriteNumber("keys", report.Keys);
-                json.WriteNumber("records", report.Records);
-                json.WriteNumber("bytes", report.Bytes);
-                json.WriteString("hash", report.Hash);
-                if (report.KeyId is not null)
-                {
-                    json.WriteString("key_id", report.KeyId);
-                }
-
-                json.WriteNumber("index", report.Index);
-                json.WriteNumber("term", report.Term);
-                json.WriteString("cluster_id", Hex(report.ClusterId));
-                json.WriteString("member_id", Hex(report.Source.Value));
-            });
+            data.Json(BackupOutput.Of(report));
             return;
         }
 

@@ -1,7 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
-using Loom.Raft;
 using Loom.Server.Cli.Members;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
@@ -95,7 +93,7 @@ internal static class RestoreCommand
     {
         if (data.IsJson)
         {
-            data.Json(json => Write(json, report, dry));
+            data.Json(RestoreOutput.Of(report, dry));
             return;
         }
 
@@ -122,27 +120,5 @@ internal static class RestoreCommand
             "keys",
             string.Create(CultureInfo.InvariantCulture, $"{report.Backup.Keys}, {report.Records} records")
         );
-    }
-
-    public static void Write(Utf8JsonWriter json, LoomRestoreReport report, bool dry)
-    {
-        json.WriteBoolean("dry_run", dry);
-        json.WriteString("file", report.Backup.Path);
-        json.WriteString("hash", report.Backup.Hash);
-        json.WriteString("data_dir", report.DataDirectory);
-        json.WriteString("name", report.Name);
-        json.WriteNumber("backup_revision", report.Backup.Revision.Number);
-        json.WriteNumber("revision", report.Revision.Number);
-        json.WriteNumber("compact_revision", report.CompactRevision.Number);
-        json.WriteNumber("epoch", report.Epoch);
-        json.WriteNumber("keys", report.Backup.Keys);
-        json.WriteNumber("records", report.Records);
-        json.WriteStartArray("members");
-        foreach (Member member in report.Members.Members)
-        {
-            json.WriteStringValue(member.Name);
-        }
-
-        json.WriteEndArray();
     }
 }

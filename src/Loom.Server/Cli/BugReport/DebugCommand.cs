@@ -120,12 +120,7 @@ internal static class DebugCommand
     {
         if (data.IsJson)
         {
-            data.Json(json =>
-            {
-                json.WriteString("file", path);
-                DataWriter.Texts(json, "contents", archive.Files);
-                DataWriter.Texts(json, "missing", archive.Missing);
-            });
+            data.Json(new ReportOutput(path, archive.Files, archive.Missing));
             return;
         }
 

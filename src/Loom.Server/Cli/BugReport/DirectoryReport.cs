@@ -75,9 +75,7 @@ internal static class DirectoryReport
         LoomDirectoryReport report = LoomDirectory.Verify(directory);
         report = report with { Raft = report.Raft with { Token = "(left out)" } };
         archive.Add($"{folder}/verify.txt", OutputMode.Table, data => VerifyCommand.Write(data, report));
-        archive.Add($"{folder}/verify.json", OutputMode.Json, data =>
-            data.Json(json => VerifyCommand.Write(json, report))
-        );
+        archive.Add($"{folder}/verify.json", OutputMode.Json, data => data.Json(VerifyOutput.Of(report)));
         if (report.Raft.Log is { } log)
         {
             archive.Add($"{folder}/members.txt", string.Concat(log.Configuration.Members.Select(Line)));

@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
 using Loom.Server.Cli.Client;
-using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Contexts;
@@ -113,13 +111,9 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
         {
             ContextList list = file.Read();
             session.Data.Records(
-                "contexts",
                 [.. list.Contexts.OrderBy(pair => pair.Key, StringComparer.Ordinal)],
-                (json, pair) =>
-                {
-                    Fill(json, pair.Key, pair.Value);
-                    json.WriteBoolean("current", pair.Key == list.Current);
-                },
+                pair => Json(pair.Key, pair.Value, pair.Key == list.Current),
+                items => new ContextListOutput(items),
                 ["NAME", "CURRENT", "ENDPOINTS", "USER"],
                 pair => [pair.Key, pair.Key == list.Current ? "*" : "", pair.Value.Endpoints!, UserOf(pair.Value) ?? ""]
             );
@@ -139,7 +133,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
                 : common.Resolve(parsed);
             if (session.Data.IsJson)
             {
-                session.Data.Json(json => Fill(json, shown, connection));
+                session.Data.Json(Json(shown, connection, isCurrent: null));
             }
             else
             {
@@ -237,19 +231,16 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             ("password", PasswordOf(connection) is null ? null : "(hidden)"),
         ];
 
-    private static void Fill(Utf8JsonWriter json, string? name, Connection connection)
-    {
-        json.WriteString("name", name);
-        DataWriter.Texts(
-            json,
-            "endpoints",
-            NodeClient.ParseEndpoints(connection.Endpoints ?? NodeClient.DefaultEndpoint)
+    private static ContextOutput Json(string? name, Connection connection, bool? isCurrent) =>
+        new(
+            name,
+            NodeClient.ParseEndpoints(connection.Endpoints ?? NodeClient.DefaultEndpoint),
+            connection.Cacert,
+            connection.Cert,
+            connection.Key,
+            connection.InsecureSkipTlsVerify == true,
+            UserOf(connection),
+            HasPassword: PasswordOf(connection) is not null,
+            isCurrent
         );
-        json.WriteString("cacert", connection.Cacert);
-        json.WriteString("cert", connection.Cert);
-        json.WriteString("key", connection.Key);
-        json.WriteBoolean("insecure_skip_tls_verify", connection.InsecureSkipTlsVerify == true);
-        json.WriteString("user", UserOf(connection));
-        json.WriteBoolean("has_password", PasswordOf(connection) is not null);
-    }
 }

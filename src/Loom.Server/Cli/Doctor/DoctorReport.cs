@@ -41,7 +41,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
     {
         if (data.IsJson)
         {
-            data.Json(Write);
+            data.Json(Json());
         }
         else if (data.Mode == OutputMode.Plain)
         {
@@ -99,32 +99,20 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
         data.Line(Summary);
     }
 
-    private void Write(Utf8JsonWriter json)
-    {
-        json.WriteString("result", Result);
-        json.WriteString("summary", Summary);
-        json.WriteStartArray("findings");
-        foreach (Finding one in Findings)
-        {
-            json.WriteStartObject();
-            json.WriteString("code", one.Check.Code);
-            json.WriteString("severity", Name(one.Severity));
-            DataWriter.Texts(json, "members", one.Members);
-            json.WriteString("title", one.Check.Title);
-            json.WriteString("seen", one.Seen);
-            json.WriteString("fix", one.Check.Fix);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        json.WritePropertyName("facts");
-        if (Seen.Cluster is { } cluster)
-        {
-            JsonSerializer.Serialize(json, cluster, ReportJson.Default.ClusterReport);
-        }
-        else
-        {
-            json.WriteNullValue();
-        }
-    }
+    private DoctorOutput Json() =>
+        new(
+            Result,
+            Summary,
+            Findings.Select(one => new FindingOutput(
+                one.Check.Code,
+                Name(one.Severity),
+                one.Members,
+                one.Check.Title,
+                one.Seen,
+                one.Check.Fix
+            )),
+            Seen.Cluster is { } cluster
+                ? JsonSerializer.SerializeToElement(cluster, ReportJson.Default.ClusterReport)
+                : null
+        );
 }

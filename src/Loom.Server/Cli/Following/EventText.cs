@@ -1,7 +1,5 @@
 using System.Globalization;
-using System.Text.Json;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Cli.Output;
 
 namespace Loom.Server.Cli.Following;
 
@@ -13,31 +11,4 @@ internal static class EventText
     public static string Kind(Event change) => IsPut(change) ? "PUT" : "DELETE";
 
     public static string Revision(Event change) => change.Kv.ModRevision.ToString(CultureInfo.InvariantCulture);
-
-    public static void Fill(Utf8JsonWriter json, Event change)
-    {
-        json.WriteString("type", IsPut(change) ? "put" : "delete");
-        json.WriteNumber("revision", change.Kv.ModRevision);
-        if (IsPut(change))
-        {
-            DataWriter.Pair(json, change.Kv);
-        }
-        else
-        {
-            DataWriter.Bytes(json, "key", change.Kv.Key);
-        }
-
-        Pair(json, "previous", change.PrevKv);
-    }
-
-    /// <summary>A property that is a pair; none for null.</summary>
-    public static void Pair(Utf8JsonWriter json, string name, KeyValue? pair, bool keysOnly = false)
-    {
-        if (pair is not null)
-        {
-            json.WriteStartObject(name);
-            DataWriter.Pair(json, pair, keysOnly);
-            json.WriteEndObject();
-        }
-    }
 }

@@ -126,7 +126,7 @@ internal sealed class WatchCommand
         }
         else if (session.Data.IsJson)
         {
-            session.Data.Json(json => EventText.Fill(json, change));
+            session.Data.Json(ChangeOutput.Of(change));
         }
         else
         {

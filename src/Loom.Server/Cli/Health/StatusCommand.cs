@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Health;
 using Loom.Server.Cli.Client;
@@ -102,7 +103,7 @@ internal static class StatusCommand
         long committed = rows.Max(r => r.Own?.CommitIndex ?? 0);
         if (session.Data.IsJson)
         {
-            WriteJson(session, survey, summary, committed);
+            session.Data.Json(Json(survey, summary, rows.Select(row => Json(row, survey, session, committed))));
             return;
         }
 
@@ -194,100 +195,65 @@ internal static class StatusCommand
                 return $"{same.First().By} has no connection with {MemberTable.NameOf(same.First().To)}: {same.Key.Trouble}{also}";
             });
 
-    private static void WriteJson(
-        CommandSession session,
+    private static StatusOutput Json(
         StatusSurvey survey,
         ClusterSummary summary,
-        long committed
-    ) =>
-        session.Data.Json(json =>
-        {
-            (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
-            json.WriteString("cluster_id", newest.ClusterId.ToString("x", CultureInfo.InvariantCulture));
-            json.WriteString("leader", rows.FirstOrDefault(r => r.Member.Id == newest.LeaderId)?.Member.Name);
-            json.WriteString("seen_by", newest.Name);
-            json.WriteBoolean("quorum", survey.HasQuorum);
-            json.WriteBoolean("healthy", summary.Condition == ClusterCondition.Ok);
-            json.WriteString("headline", summary.Headline);
-            json.WriteString("placement", newest.Placement);
-            json.WriteString("placement_goal", newest.PlacementGoal);
-            json.WriteNumber("further_voters_that_may_be_lost", summary.CanLoseVoters);
-            json.WriteBoolean("can_lose_datacenter", summary.CanLoseDatacenter);
-            json.WriteNumber("size_in_use_bytes", newest.SizeInUseBytes);
-            json.WriteNumber("quota_bytes", newest.QuotaBytes);
-            json.WriteNumber("feature_level", survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max());
-            json.WriteStartArray("alarms");
-            foreach (ClusterAlarm alarm in newest.Alarms)
-            {
-                json.WriteStartObject();
-                json.WriteString("kind", alarm.Kind);
-                json.WriteString("member_id", alarm.MemberId.ToString("x", CultureInfo.InvariantCulture));
-                json.WriteString("member", rows.FirstOrDefault(r => r.Member.Id == alarm.MemberId)?.Member.Name);
-                json.WriteEndObject();
-            }
+        IEnumerable<MemberStatusOutput> members
+    )
+    {
+        (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
+        string? NameOf(ulong id) => rows.FirstOrDefault(r => r.Member.Id == id)?.Member.Name;
+        return new(
+            $"{newest.ClusterId:x}",
+            Leader: NameOf(newest.LeaderId),
+            SeenBy: newest.Name,
+            survey.HasQuorum,
+            Healthy: summary.Condition == ClusterCondition.Ok,
+            summary.Headline,
+            newest.Placement,
+            newest.PlacementGoal,
+            summary.CanLoseVoters,
+            summary.CanLoseDatacenter,
+            newest.SizeInUseBytes,
+            newest.QuotaBytes,
+            survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max(),
+            newest.Alarms.Select(alarm => new AlarmOutput(alarm.Kind, $"{alarm.MemberId:x}", NameOf(alarm.MemberId))),
+            members
+        );
+    }
 
-            json.WriteEndArray();
-            json.WriteStartArray("members");
-            foreach (StatusRow row in rows)
-            {
-                json.WriteStartObject();
-                json.WriteString("id", row.Member.Id.ToString("x", CultureInfo.InvariantCulture));
-                json.WriteString("name", row.Member.Name);
-                json.WriteString("datacenter", row.Member.Datacenter);
-                json.WriteString("role", row.Member.Role);
-                json.WriteBoolean("reachable", row.Own is not null);
-                json.WriteBoolean("heard_by_peers", survey.IsHeard(row));
-                json.WriteString("state", Role(row, survey, session));
-                if (row.Own is { } own)
-                {
-                    json.WriteNumber("term", own.Term);
-                    json.WriteNumber("last_index", own.LastIndex);
-                    json.WriteNumber("commit_index", own.CommitIndex);
-                    json.WriteNumber("applied_index", own.AppliedIndex);
-                    json.WriteNumber("lag", Lag(row, committed));
-                    json.WriteNumber("revision", own.Revision);
-                    json.WriteNumber("epoch", own.Epoch);
-                    json.WriteString("apply_hash", Convert.ToHexStringLower(own.ApplyHash.Span));
-                    json.WriteString("failure", own.Failure);
-                    json.WriteNumber("disk_free_bytes", own.DiskFreeBytes);
-                    json.WriteString("space_refusal", own.SpaceRefusal);
-                    json.WriteString("version", own.Version);
-                    DataWriter.Texts(json, "warnings", own.Warnings);
-                }
-
-                if (survey.Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen)
-                {
-                    json.WriteNumber("rtt_milliseconds", Math.Round(seen.RttMilliseconds, 3));
-                }
-
-                if (UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version)
-                {
-                    json.WriteNumber("protocol_version", version);
-                }
-
-                if (row.Own is not null)
-                {
-                    json.WriteStartObject("no_connection_with");
-                    foreach (ClusterMember unreached in row.Own.Members.Where(m => m.Trouble.Length > 0))
-                    {
-                        json.WriteString(unreached.Name, unreached.Trouble);
-                    }
-
-                    json.WriteEndObject();
-                }
-
-                json.WriteStartArray("client_urls");
-                foreach (string url in row.Member.ClientUrls)
-                {
-                    json.WriteStringValue(url);
-                }
-
-                json.WriteEndArray();
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-        });
+    private static MemberStatusOutput Json(StatusRow row, StatusSurvey survey, CommandSession session, long committed)
+    {
+        ClusterStatusResponse? own = row.Own;
+        ClusterMember? seen = survey.Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id);
+        IEnumerable<ClusterMember>? unreached = own?.Members.Where(m => m.Trouble.Length > 0);
+        return new(
+            $"{row.Member.Id:x}",
+            row.Member.Name,
+            row.Member.Datacenter,
+            row.Member.Role,
+            Reachable: own is not null,
+            survey.IsHeard(row),
+            State: Role(row, survey, session),
+            own?.Term,
+            own?.LastIndex,
+            own?.CommitIndex,
+            own?.AppliedIndex,
+            own is null ? null : Lag(row, committed),
+            own?.Revision,
+            own?.Epoch,
+            own is null ? null : Convert.ToHexStringLower(own.ApplyHash.Span),
+            own?.Failure,
+            own?.DiskFreeBytes,
+            own?.SpaceRefusal,
+            own?.Version,
+            own?.Warnings,
+            seen is { RttMilliseconds: > 0 } ? Math.Round(seen.RttMilliseconds, 3) : null,
+            UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version ? version : null,
+            unreached is null ? null : new NamedValues(unreached.Select(m => (m.Name, JsonValue.Create(m.Trouble)))),
+            row.Member.ClientUrls
+        );
+    }
 
     /// <summary>What it does now, and what it is for where that differs.</summary>
     private static string Role(StatusRow row, StatusSurvey survey, CommandSession session) =>

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
@@ -67,7 +66,7 @@ internal static class AuditCommand
             {
                 if (session.Data.IsJson)
                 {
-                    session.Data.Json(json => Fields(json, record));
+                    session.Data.Json(AuditOutput.Of(record));
                 }
                 else
                 {
@@ -100,37 +99,4 @@ internal static class AuditCommand
     }
 
     private static string Printable(string text) => DataWriter.Printable(ByteString.CopyFromUtf8(text));
-
-    private static void Fields(Utf8JsonWriter json, AuditEntry record)
-    {
-        json.WriteString("cursor", record.Cursor);
-        json.WriteString("time", SinceOption.Text(record.TimeMicros));
-        json.WriteNumber("cluster_time_micros", record.ClusterTimeMicros);
-        json.WriteNumber("revision", record.Revision);
-        json.WriteString("actor", record.Actor);
-        json.WriteString("user", record.User.Length > 0 ? record.User : null);
-        json.WriteString("operation", record.Operation);
-        json.WriteStartObject("details");
-        foreach (AuditDetail detail in record.Details)
-        {
-            json.WriteString(detail.Name, detail.Text);
-        }
-
-        json.WriteEndObject();
-        json.WriteStartArray("keys");
-        Keys(json, "put", record.Written);
-        Keys(json, "delete", record.Deleted);
-        json.WriteEndArray();
-    }
-
-    private static void Keys(Utf8JsonWriter json, string change, IEnumerable<ByteString> keys)
-    {
-        foreach (ByteString key in keys)
-        {
-            json.WriteStartObject();
-            DataWriter.Bytes(json, "key", key);
-            json.WriteString("change", change);
-            json.WriteEndObject();
-        }
-    }
 }

@@ -1,8 +1,6 @@
 using System.CommandLine;
-using System.Text.Json;
 using Google.Protobuf.Collections;
 using Loom.AspNetCore.Admin.Protos;
-using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Investigation;
@@ -36,27 +34,9 @@ internal static class EventsCommand
 
     private static void Write(CommandSession session, RepeatedField<MemberEvent> events)
     {
-        if (session.Data.Mode == OutputMode.JsonLines)
+        if (session.Data.IsJson)
         {
-            foreach (MemberEvent one in events)
-            {
-                session.Data.Json(json => Fields(json, one));
-            }
-        }
-        else if (session.Data.IsJson)
-        {
-            session.Data.Json(json =>
-            {
-                json.WriteStartArray("events");
-                foreach (MemberEvent one in events)
-                {
-                    json.WriteStartObject();
-                    Fields(json, one);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            });
+            session.Data.JsonList(events.Select(EventOutput.Of), items => new EventListOutput(items));
         }
         else if (events.Count == 0)
         {
@@ -70,15 +50,4 @@ internal static class EventsCommand
 
     private static string[] Row(MemberEvent one) =>
         [SinceOption.Text(one.TimeMicros), one.Member, one.Level, one.Name, one.Text];
-
-    private static void Fields(Utf8JsonWriter json, MemberEvent one)
-    {
-        json.WriteString("time", SinceOption.Text(one.TimeMicros));
-        json.WriteString("member", one.Member);
-        json.WriteString("datacenter", one.Datacenter);
-        json.WriteString("level", one.Level);
-        json.WriteNumber("id", one.Id);
-        json.WriteString("name", one.Name);
-        json.WriteString("text", one.Text);
-    }
 }

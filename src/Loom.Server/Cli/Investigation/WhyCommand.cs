@@ -35,7 +35,7 @@ internal static class WhyCommand
                 .ConfigureAwait(false);
             if (session.Data.IsJson)
             {
-                session.Data.Json(json => WhyJson.Write(json, slow));
+                session.Data.Json(new WhyOutput(slow.Writes.Select(SlowWriteOutput.Of), slow.Problems));
                 return ExitCode.Ok;
             }
 

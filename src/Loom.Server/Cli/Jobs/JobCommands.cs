@@ -107,7 +107,7 @@ internal static class JobCommands
 
             if (session.Data.IsJson)
             {
-                session.Data.Json(json => json.WriteBoolean("changed", true));
+                session.Data.Json(new JobChangeOutput(Changed: true));
             }
             else
             {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Google.Protobuf;
 using Loom.Server.Cli.Output;
 using Loom.Store;
@@ -17,7 +16,7 @@ internal static class JobTable
     {
         if (data.IsJson)
         {
-            Json(data, "jobs", jobs, Fill, json => json.WriteBoolean("more", more));
+            data.JsonList(jobs.Select(JobOutput.Of), items => new JobListOutput(more, items));
         }
         else
         {
@@ -32,14 +31,11 @@ internal static class JobTable
     public static void Write(DataWriter data, JobDetails job)
     {
         JobInfo info = job.Info;
+        ByteString payload = ByteString.CopyFrom(job.Payload.Span);
+        ByteString progress = ByteString.CopyFrom(job.Progress.Span);
         if (data.IsJson)
         {
-            data.Json(json =>
-            {
-                Fill(json, info);
-                DataWriter.Bytes(json, "payload", ByteString.CopyFrom(job.Payload.Span));
-                DataWriter.Bytes(json, "progress", ByteString.CopyFrom(job.Progress.Span));
-            });
+            data.Json(JobOutput.Of(info), JobBytesOutput.Of(payload, progress));
             return;
         }
 
@@ -55,8 +51,8 @@ internal static class JobTable
             ("due", Text(info.DueAt)),
             ("ended", Text(info.EndedAt)),
             ("worker", Printable(info.Worker)),
-            ("payload", DataWriter.Printable(ByteString.CopyFrom(job.Payload.Span))),
-            ("progress", DataWriter.Printable(ByteString.CopyFrom(job.Progress.Span))),
+            ("payload", DataWriter.Printable(payload)),
+            ("progress", DataWriter.Printable(progress)),
             .. Lines(info.Error).Select(line => ("error", Printable(line))),
         ];
         foreach ((string name, string text) in facts.Where(fact => fact.Text.Length > 0))
@@ -69,7 +65,10 @@ internal static class JobTable
     {
         if (data.IsJson)
         {
-            Json(data, "schedules", schedules, Fill, _ => { });
+            data.JsonList(
+                schedules.Select(each => ScheduleOutput.Of(each.Queue, each.Schedule)),
+                items => new ScheduleListOutput(items)
+            );
             return;
         }
 
@@ -90,39 +89,6 @@ internal static class JobTable
         );
     }
 
-    private static void Json<T>(
-        DataWriter data,
-        string name,
-        IReadOnlyList<T> items,
-        Action<Utf8JsonWriter, T> fill,
-        Action<Utf8JsonWriter> head
-    )
-    {
-        if (data.Mode == OutputMode.JsonLines)
-        {
-            foreach (T item in items)
-            {
-                data.Json(json => fill(json, item));
-            }
-
-            return;
-        }
-
-        data.Json(json =>
-        {
-            head(json);
-            json.WriteStartArray(name);
-            foreach (T item in items)
-            {
-                json.WriteStartObject();
-                fill(json, item);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-        });
-    }
-
     private static IReadOnlyList<string> Row(JobInfo job)
     {
         string error = Lines(job.Error).FirstOrDefault("");
@@ -139,38 +105,13 @@ internal static class JobTable
         ];
     }
 
-    private static void Fill(Utf8JsonWriter json, JobInfo job)
-    {
-        json.WriteString("queue", job.Queue);
-        json.WriteString("id", job.Id);
-        json.WriteString("state", Text(job.State));
-        json.WriteNumber("attempts", job.Attempts);
-        json.WriteNumber("max_attempts", job.MaxAttempts);
-        json.WriteNumber("takeovers", job.Takeovers);
-        json.WriteNumber("priority", job.Priority);
-        json.WriteString("created_at", Text(job.CreatedAt));
-        json.WriteString("due_at", job.DueAt is null ? null : Text(job.DueAt));
-        json.WriteString("ended_at", job.EndedAt is null ? null : Text(job.EndedAt));
-        json.WriteString("worker", job.Worker);
-        json.WriteString("error", job.Error);
-    }
-
-    private static void Fill(Utf8JsonWriter json, (string Queue, JobSchedule Schedule) each)
-    {
-        json.WriteString("queue", each.Queue);
-        json.WriteString("name", each.Schedule.Name);
-        json.WriteString("cron", each.Schedule.Cron);
-        json.WriteString("time_zone", each.Schedule.Options.TimeZone);
-        json.WriteString("next", Text(each.Schedule.Next));
-    }
-
     private static string[] Lines(string? text) =>
         text?.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     private static string Attempts(JobInfo job) =>
         string.Create(CultureInfo.InvariantCulture, $"{job.Attempts}/{job.MaxAttempts}");
 
-    private static string Text(DateTimeOffset? time) =>
+    public static string Text(DateTimeOffset? time) =>
         time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "";
 
     private static string Printable(string? text) => DataWriter.Printable(ByteString.CopyFromUtf8(text ?? ""));

@@ -22,16 +22,7 @@ internal static class KvCommands
                 .ConfigureAwait(false);
             if (session.Data.IsJson)
             {
-                session.Data.Json(json =>
-                {
-                    json.WriteNumber("revision", response.Header.Revision);
-                    if (response.PrevKv is { } previous)
-                    {
-                        json.WriteStartObject("previous");
-                        DataWriter.Pair(json, previous);
-                        json.WriteEndObject();
-                    }
-                });
+                session.Data.Json(new PutOutput(response.Header.Revision, PairOutput.OrNull(response.PrevKv)));
             }
             else
             {
@@ -87,23 +78,13 @@ internal static class KvCommands
                 .ConfigureAwait(false);
             if (session.Data.IsJson)
             {
-                session.Data.Json(json =>
-                {
-                    json.WriteNumber("revision", response.Header.Revision);
-                    json.WriteNumber("deleted", response.Deleted);
-                    if (request.PrevKv)
-                    {
-                        json.WriteStartArray("previous");
-                        foreach (KeyValue pair in response.PrevKvs)
-                        {
-                            json.WriteStartObject();
-                            DataWriter.Pair(json, pair);
-                            json.WriteEndObject();
-                        }
-
-                        json.WriteEndArray();
-                    }
-                });
+                session.Data.Json(
+                    new DeleteOutput(
+                        response.Header.Revision,
+                        response.Deleted,
+                        request.PrevKv ? response.PrevKvs.Select(pair => PairOutput.Of(pair)) : null
+                    )
+                );
             }
             else
             {
@@ -128,34 +109,18 @@ internal static class KvCommands
                 data.Raw(pair.Value);
             }
         }
-        else if (data.Mode == OutputMode.Json)
+        else if (data.Mode == OutputMode.JsonLines && request.CountOnly)
         {
-            data.Json(json =>
-            {
-                json.WriteNumber("revision", response.Header.Revision);
-                json.WriteNumber("count", response.Count);
-                json.WriteBoolean("more", response.More);
-                json.WriteStartArray("kvs");
-                foreach (KeyValue pair in response.Kvs)
-                {
-                    json.WriteStartObject();
-                    DataWriter.Pair(json, pair, request.KeysOnly);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            });
-        }
-        else if (data.Mode == OutputMode.JsonLines && !request.CountOnly)
-        {
-            foreach (KeyValue pair in response.Kvs)
-            {
-                data.Json(json => DataWriter.Pair(json, pair, request.KeysOnly));
-            }
+            data.Json(new CountOutput(response.Count));
         }
         else if (data.IsJson)
         {
-            data.Json(json => json.WriteNumber("count", response.Count));
+            data.JsonList(response.Kvs.Select(pair => PairOutput.Of(pair, request.KeysOnly)), pairs => new RangeOutput(
+                response.Header.Revision,
+                response.Count,
+                response.More,
+                pairs
+            ));
         }
         else if (request.CountOnly)
         {

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using Google.Protobuf.Collections;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Output;
@@ -74,18 +73,13 @@ internal static class TxnCommand
         RepeatedField<RequestOp> operations = response.Succeeded ? request.Success : request.Failure;
         if (data.IsJson)
         {
-            data.Json(json =>
-            {
-                json.WriteNumber("revision", response.Header.Revision);
-                json.WriteBoolean("succeeded", response.Succeeded);
-                json.WriteStartArray("responses");
-                for (int i = 0; i < response.Responses.Count; i++)
-                {
-                    WriteOperation(json, operations[i], response.Responses[i]);
-                }
-
-                json.WriteEndArray();
-            });
+            data.Json(
+                new TxnOutput(
+                    response.Header.Revision,
+                    response.Succeeded,
+                    operations.Zip(response.Responses, OperationOutput.Of)
+                )
+            );
             return;
         }
 
@@ -106,36 +100,5 @@ internal static class TxnCommand
                 );
             }
         }
-    }
-
-    private static void WriteOperation(Utf8JsonWriter json, RequestOp request, ResponseOp response)
-    {
-        json.WriteStartObject();
-        if (response.ResponseRange is { } range)
-        {
-            json.WriteString("operation", "get");
-            json.WriteNumber("count", range.Count);
-            json.WriteBoolean("more", range.More);
-            json.WriteStartArray("kvs");
-            foreach (KeyValue pair in range.Kvs)
-            {
-                json.WriteStartObject();
-                DataWriter.Pair(json, pair, request.RequestRange.KeysOnly);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-        }
-        else if (response.ResponseDeleteRange is { } delete)
-        {
-            json.WriteString("operation", "del");
-            json.WriteNumber("deleted", delete.Deleted);
-        }
-        else
-        {
-            json.WriteString("operation", "put");
-        }
-
-        json.WriteEndObject();
     }
 }

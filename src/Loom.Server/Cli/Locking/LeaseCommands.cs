@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Following;
@@ -38,7 +37,8 @@ internal static class LeaseCommands
             LeaseGrantResponse lease = await session
                 .Client.WriteAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call))
                 .ConfigureAwait(false);
-            Write(session.Data, lease.ID, LeaseKeeper.Text(lease.ID), json => json.WriteNumber("ttl", lease.TTL));
+            string id = LeaseKeeper.Text(lease.ID);
+            Write(session.Data, id, new LeaseOutput(id, lease.TTL));
             return ExitCode.Ok;
         });
         return command;
@@ -52,7 +52,7 @@ internal static class LeaseCommands
             )
             .ConfigureAwait(false);
         long revision = response.Header.Revision;
-        Write(session.Data, id, $"OK\t{revision}", json => json.WriteNumber("revision", revision));
+        Write(session.Data, $"OK\t{revision}", new RevokeOutput(LeaseKeeper.Text(id), revision));
     }
 
     private static Command List(CommandLineOptions common)
@@ -76,13 +76,9 @@ internal static class LeaseCommands
             // Some have ended meanwhile.
             leases.RemoveAll(lease => lease.TTL < 0);
             session.Data.Records(
-                "leases",
                 leases,
-                (json, lease) =>
-                {
-                    json.WriteString("id", LeaseKeeper.Text(lease.ID));
-                    Times(json, lease);
-                },
+                lease => new LeaseOutput(LeaseKeeper.Text(lease.ID), lease.TTL, lease.GrantedTTL),
+                items => new LeaseListOutput(items),
                 ["ID", "SECONDS LEFT", "GRANTED"],
                 lease => [LeaseKeeper.Text(lease.ID), Number(lease.TTL), Number(lease.GrantedTTL)]
             );
@@ -106,19 +102,14 @@ internal static class LeaseCommands
 
         if (session.Data.IsJson)
         {
-            Write(session.Data, id, "", json =>
-            {
-                Times(json, lease);
-                json.WriteStartArray("keys");
-                foreach (ByteString key in lease.Keys)
-                {
-                    json.WriteStartObject();
-                    DataWriter.Bytes(json, "key", key);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            });
+            session.Data.Json(
+                new LeaseOutput(
+                    LeaseKeeper.Text(id),
+                    lease.TTL,
+                    lease.GrantedTTL,
+                    lease.Keys.Select(key => KeyOutput.Of(key))
+                )
+            );
             return;
         }
 
@@ -149,7 +140,11 @@ internal static class LeaseCommands
             void Renewed()
             {
                 long seconds = (long)keeper.TimeToLive.TotalSeconds;
-                Write(session.Data, id, $"{LeaseKeeper.Text(id)}\t{seconds}", json => json.WriteNumber("ttl", seconds));
+                Write(
+                    session.Data,
+                    $"{LeaseKeeper.Text(id)}\t{seconds}",
+                    new LeaseOutput(LeaseKeeper.Text(id), seconds)
+                );
                 session.Context.Output.Flush();
             }
         });
@@ -176,7 +171,7 @@ internal static class LeaseCommands
             (invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id, Keys = keys }, call)
         );
 
-    private static void Write(DataWriter data, long id, string line, Action<Utf8JsonWriter> more)
+    private static void Write(DataWriter data, string line, IJsonOutput json)
     {
         if (!data.IsJson)
         {
@@ -184,17 +179,7 @@ internal static class LeaseCommands
             return;
         }
 
-        data.Json(json =>
-        {
-            json.WriteString("id", LeaseKeeper.Text(id));
-            more(json);
-        });
-    }
-
-    private static void Times(Utf8JsonWriter json, LeaseTimeToLiveResponse lease)
-    {
-        json.WriteNumber("ttl", lease.TTL);
-        json.WriteNumber("granted_ttl", lease.GrantedTTL);
+        data.Json(json);
     }
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);

@@ -125,12 +125,7 @@ internal sealed class LockRun : IDisposable
     {
         if (session.Data.IsJson)
         {
-            session.Data.Json(json =>
-            {
-                json.WriteString("key", claim.KeyText);
-                json.WriteNumber("revision", claim.Revision);
-                json.WriteString("lease", LeaseKeeper.Text(claim.LeaseId));
-            });
+            session.Data.Json(new LockOutput(claim.KeyText, claim.Revision, LeaseKeeper.Text(claim.LeaseId)));
         }
         else
         {

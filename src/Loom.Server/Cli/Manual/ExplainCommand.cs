@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Loom.Server.Cli.Doctor;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
@@ -86,7 +85,13 @@ internal static class ExplainCommand
             }
             else
             {
-                session.Data.Records("errors", Listed, Fill, ["CODE", "TITLE"], e => [e.Code, e.Title]);
+                session.Data.Records(
+                    Listed,
+                    e => e,
+                    items => new ExplanationListOutput(items),
+                    ["CODE", "TITLE"],
+                    e => [e.Code, e.Title]
+                );
             }
 
             return Task.FromResult(ExitCode.Ok);
@@ -116,7 +121,7 @@ internal static class ExplainCommand
     {
         if (data.IsJson)
         {
-            data.Json(json => Fill(json, explanation));
+            data.Json(explanation);
             return;
         }
 
@@ -125,20 +130,10 @@ internal static class ExplainCommand
         data.Line($"Fix: {explanation.Fix}");
     }
 
-    private static void Fill(Utf8JsonWriter json, Explanation explanation)
-    {
-        json.WriteString("code", explanation.Code);
-        json.WriteString("title", explanation.Title);
-        json.WriteString("cause", explanation.Cause);
-        json.WriteString("fix", explanation.Fix);
-    }
-
     private static Explanation Of(LoomError error) => new(error.Name, error.Title, error.Cause, error.Fix);
 
     private static Explanation Of(Check check) => new(check.Code, check.Title, check.Cause, check.Fix);
 
     private static Explanation Exit(int code, string title, string cause, string fix) =>
         new(code.ToString(CultureInfo.InvariantCulture), title, cause, fix);
-
-    private sealed record Explanation(string Code, string Title, string Cause, string Fix);
 }

@@ -31,11 +31,7 @@ internal static class AutopilotCommand
 
             if (session.Data.IsJson)
             {
-                session.Data.Json(json =>
-                {
-                    json.WriteString("leader", leader.Name);
-                    json.WriteString("autopilot", leader.Autopilot);
-                });
+                session.Data.Json(new AutopilotOutput(leader.Name, leader.Autopilot));
             }
             else
             {

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Loom.Raft;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
@@ -40,7 +39,14 @@ internal static class PlanCommand
     {
         if (data.IsJson)
         {
-            data.Json(json => Write(json, datacenters, plan));
+            data.Json(
+                new PlanOutput(
+                    Text(datacenters),
+                    plan.Answers.Select(one => new PlanCheckOutput(one.Question, one.IsYes, one.Because)),
+                    plan.Steps,
+                    Text(plan.Mended)
+                )
+            );
             return;
         }
 
@@ -55,30 +61,6 @@ internal static class PlanCommand
                 $"To be able to lose any one datacenter: {string.Join("; ", plan.Steps)}. That is {Text(plan.Mended)}"
             );
         }
-    }
-
-    private static void Write(Utf8JsonWriter json, PlannedDatacenter[] datacenters, PlacementPlan plan)
-    {
-        json.WriteString("plan", Text(datacenters));
-        json.WriteStartArray("answers");
-        foreach (PlacementAnswer answer in plan.Answers)
-        {
-            json.WriteStartObject();
-            json.WriteString("question", answer.Question);
-            json.WriteBoolean("yes", answer.IsYes);
-            json.WriteString("because", answer.Because);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        json.WriteStartArray("steps");
-        foreach (string step in plan.Steps)
-        {
-            json.WriteStringValue(step);
-        }
-
-        json.WriteEndArray();
-        json.WriteString("mended", Text(plan.Mended));
     }
 
     private static string Text(IEnumerable<PlannedDatacenter> datacenters) => string.Join(',', datacenters);

@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Unicode;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Spectre.Console;
 
 namespace Loom.Server.Cli.Output;
@@ -15,7 +15,6 @@ namespace Loom.Server.Cli.Output;
 /// </summary>
 internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerminal)
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
     private static readonly JsonWriterOptions JsonOptions = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -25,19 +24,37 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
 
     public bool IsJson => Mode is OutputMode.Json or OutputMode.JsonLines;
 
-    /// <summary>One JSON object on one line.</summary>
-    public void Json(Action<Utf8JsonWriter> fill)
+    /// <summary>One JSON object on one line, with the properties of all these records.</summary>
+    public void Json(params ReadOnlySpan<IJsonOutput> parts)
     {
-        ArrayBufferWriter<byte> buffer = new();
-        using (Utf8JsonWriter json = new(buffer, JsonOptions))
+        StringBuilder line = new("{\"format\":1");
+        foreach (IJsonOutput part in parts)
         {
-            json.WriteStartObject();
-            json.WriteNumber("format", 1);
-            fill(json);
-            json.WriteEndObject();
+            ArrayBufferWriter<byte> buffer = new();
+            using Utf8JsonWriter json = new(buffer, JsonOptions);
+            JsonSerializer.Serialize(json, part, part.GetType(), OutputJson.Default);
+
+            // Without the record's own braces.
+            line.Append(',').Append(Encoding.UTF8.GetString(buffer.WrittenSpan[1..^1]));
         }
 
-        output.WriteLine(Encoding.UTF8.GetString(buffer.WrittenSpan));
+        output.WriteLine(line.Append('}').ToString());
+    }
+
+    /// <summary>A list as JSON: an object for each item, or one object that holds them all.</summary>
+    public void JsonList<T>(IEnumerable<T> items, Func<IEnumerable<T>, IJsonOutput> whole)
+        where T : IJsonOutput
+    {
+        if (Mode == OutputMode.Json)
+        {
+            Json(whole(items));
+            return;
+        }
+
+        foreach (T item in items)
+        {
+            Json(item);
+        }
     }
 
     public void Line(string text) => output.WriteLine(text);
@@ -84,77 +101,25 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
     }
 
-    /// <summary>A list in each mode: one object with an array, an object a line, or a table.</summary>
-    /// <param name="name">Of the array.</param>
-    /// <param name="records">The list.</param>
-    /// <param name="fill">Writes the properties of a record.</param>
-    /// <param name="headers">Of the table.</param>
-    /// <param name="row">The cells of a record.</param>
-    /// <param name="head">Writes the properties before the array.</param>
-    /// <param name="isWide">As for <see cref="Table"/>.</param>
-    public void Records<T>(
-        string name,
+    /// <summary>A list in each mode: as <see cref="JsonList"/>, or as a table unless it is empty.</summary>
+    public void Records<T, TJson>(
         IReadOnlyList<T> records,
-        Action<Utf8JsonWriter, T> fill,
+        Func<T, TJson> item,
+        Func<IEnumerable<TJson>, IJsonOutput> whole,
         IReadOnlyList<string> headers,
         Func<T, IReadOnlyList<string>> row,
-        Action<Utf8JsonWriter>? head = null,
         bool isWide = false
     )
+        where TJson : IJsonOutput
     {
-        if (Mode == OutputMode.Json)
+        if (IsJson)
         {
-            Json(json =>
-            {
-                head?.Invoke(json);
-                json.WriteStartArray(name);
-                foreach (T record in records)
-                {
-                    json.WriteStartObject();
-                    fill(json, record);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            });
-        }
-        else if (IsJson)
-        {
-            foreach (T record in records)
-            {
-                Json(json => fill(json, record));
-            }
+            JsonList(records.Select(item), whole);
         }
         else if (records.Count > 0)
         {
             Table(headers, [.. records.Select(row)], isWide);
         }
-    }
-
-    /// <summary>A property that is a list of texts.</summary>
-    public static void Texts(Utf8JsonWriter json, string name, IEnumerable<string> values)
-    {
-        json.WriteStartArray(name);
-        foreach (string value in values)
-        {
-            json.WriteStringValue(value);
-        }
-
-        json.WriteEndArray();
-    }
-
-    public static void Pair(Utf8JsonWriter json, KeyValue pair, bool keysOnly = false)
-    {
-        Bytes(json, "key", pair.Key);
-        if (!keysOnly)
-        {
-            Bytes(json, "value", pair.Value);
-        }
-
-        json.WriteNumber("create_revision", pair.CreateRevision);
-        json.WriteNumber("mod_revision", pair.ModRevision);
-        json.WriteNumber("version", pair.Version);
-        json.WriteNumber("lease", pair.Lease);
     }
 
     /// <summary>
@@ -193,30 +158,14 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         return builder.ToString();
     }
 
-    public static void Bytes(Utf8JsonWriter json, string name, ByteString bytes)
-    {
-        if (TryText(bytes) is { } text)
-        {
-            json.WriteString(name, text);
-        }
-        else
-        {
-            json.WriteBase64String(name + "_base64", bytes.Span);
-        }
-    }
+    /// <summary>Null: the bytes are UTF-8.</summary>
+    public static byte[]? TryBinary(ByteString bytes) => Utf8.IsValid(bytes.Span) ? null : bytes.ToByteArray();
 
     /// <summary>Null: the bytes are not UTF-8.</summary>
-    public static string? TryText(ByteString bytes)
-    {
-        try
-        {
-            return StrictUtf8.GetString(bytes.Span);
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
-        }
-    }
+    public static string? TryText(ByteString bytes) => Utf8.IsValid(bytes.Span) ? bytes.ToStringUtf8() : null;
+
+    /// <summary>A message of gRPC has an empty string in place of null.</summary>
+    public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
     private void Aligned(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows)
     {

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using Loom.Raft;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Output;
@@ -21,7 +20,7 @@ internal static class RecoverText
     {
         if (data.IsJson)
         {
-            data.Json(json => Write(json, survivors, plan));
+            data.Json(RecoverOutput.Of(survivors, plan));
             return;
         }
 
@@ -47,11 +46,7 @@ internal static class RecoverText
             return;
         }
 
-        data.Json(json =>
-        {
-            Write(json, survivors, plan);
-            RestoreCommand.Write(json, made, dry: false);
-        });
+        data.Json(RecoverOutput.Of(survivors, plan), RestoreOutput.Of(made, dry: false));
     }
 
     /// <summary>Members of which a directory is there that is in order.</summary>
@@ -161,19 +156,6 @@ internal static class RecoverText
         plan.Missing.Count == 0
             ? "the end of the log cannot be read"
             : $"{Join(plan.Missing, "")} could acknowledge them without these directories";
-
-    private static void Write(Utf8JsonWriter json, IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan)
-    {
-        SurvivorJson.Write(json, survivors);
-        json.WriteString("best", plan.Best?.Path);
-        json.WriteString("best_machine", plan.Best?.Machine);
-        json.WriteBoolean("has_quorum", plan.HasQuorum);
-        json.WriteBoolean("may_lose", plan.MayLose);
-        json.WriteNumber("committed_revision", plan.CommittedRevision);
-        DataWriter.Texts(json, "missing", plan.Missing);
-        DataWriter.Texts(json, "not_examined", plan.NotExamined);
-        DataWriter.Texts(json, "open", plan.Open);
-    }
 
     /// <summary>Names in a sentence.</summary>
     public static string Join(IEnumerable<string> names, string none)

@@ -15,11 +15,8 @@ internal static partial class SurvivorJson
 {
     private const string Property = "directories";
 
-    public static void Write(Utf8JsonWriter json, IReadOnlyList<LoomSurvivor> survivors)
-    {
-        json.WritePropertyName(Property);
-        JsonSerializer.Serialize(json, survivors, Survivors.Default.IReadOnlyListLoomSurvivor);
-    }
+    public static JsonElement Of(IReadOnlyList<LoomSurvivor> survivors) =>
+        JsonSerializer.SerializeToElement(survivors, Survivors.Default.IReadOnlyListLoomSurvivor);
 
     /// <exception cref="CommandException">The file is no such report.</exception>
     public static IReadOnlyList<LoomSurvivor> Read(string path)

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json;
 using Loom.Raft;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Output;
@@ -58,7 +57,7 @@ internal static class VerifyCommand
         LoomDirectoryReport report = LoomDirectory.Verify(path);
         if (data.IsJson)
         {
-            data.Json(json => Write(json, report));
+            data.Json(VerifyOutput.Of(report));
         }
         else
         {
@@ -104,61 +103,6 @@ internal static class VerifyCommand
         }
 
         data.Fact("starts", (report.WouldStart ? "yes: " : "no: ") + report.Start);
-    }
-
-    internal static void Write(Utf8JsonWriter json, LoomDirectoryReport report)
-    {
-        RaftDirectoryReport raft = report.Raft;
-        json.WriteString("directory", report.Path);
-        json.WriteString("name", raft.Name);
-        json.WriteString("token", raft.Token);
-        json.WriteString("member_id", Hex(raft.MemberId.Value));
-        json.WriteString("cluster_id", Hex(raft.ClusterId));
-        json.WriteString("restored_from", raft.RestoredFrom);
-        if (raft.Log is { } log)
-        {
-            json.WriteStartObject("log");
-            json.WriteNumber("segments", log.Segments);
-            json.WriteNumber("bytes", log.Bytes);
-            json.WriteNumber("base_index", log.BaseIndex);
-            json.WriteNumber("last_index", log.LastIndex);
-            json.WriteNumber("commit_hint", log.CommitHint);
-            json.WriteNumber("term", log.Term);
-            json.WriteEndObject();
-        }
-
-        json.WriteStartArray("checkpoints");
-        foreach (CheckpointReport checkpoint in report.Checkpoints)
-        {
-            Write(json, checkpoint);
-        }
-
-        json.WriteEndArray();
-        json.WriteStartArray("damage");
-        foreach (string damage in report.Damage)
-        {
-            json.WriteStringValue(damage);
-        }
-
-        json.WriteEndArray();
-        json.WriteBoolean("would_start", report.WouldStart);
-        json.WriteString("start", report.Start);
-    }
-
-    private static void Write(Utf8JsonWriter json, CheckpointReport checkpoint)
-    {
-        json.WriteStartObject();
-        json.WriteString("file", checkpoint.File);
-        json.WriteNumber("index", checkpoint.Index);
-        json.WriteNumber("term", checkpoint.Term);
-        json.WriteBoolean("installed", checkpoint.IsInstalled);
-        json.WriteNumber("revision", checkpoint.Revision);
-        json.WriteNumber("compact_revision", checkpoint.CompactRevision);
-        json.WriteNumber("keys", checkpoint.Keys);
-        json.WriteNumber("records", checkpoint.Records);
-        json.WriteNumber("bytes", checkpoint.Bytes);
-        json.WriteString("damage", checkpoint.Damage);
-        json.WriteEndObject();
     }
 
     private static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);

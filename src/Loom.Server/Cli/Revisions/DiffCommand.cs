@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Following;
@@ -69,18 +68,7 @@ internal sealed class DiffCommand
 
         if (session.Data.Mode == OutputMode.Json)
         {
-            session.Data.Records(
-                "changes",
-                held,
-                (json, change) => Fill(json, change, brief),
-                [],
-                _ => [],
-                json =>
-                {
-                    json.WriteNumber("from", older);
-                    json.WriteNumber("to", newer);
-                }
-            );
+            session.Data.Json(new DiffOutput(older, newer, held.Select(change => DifferenceOutput.Of(change, brief))));
         }
 
         if (!differs)
@@ -131,7 +119,7 @@ internal sealed class DiffCommand
         string key = DataWriter.Printable(change.Key);
         if (session.Data.IsJson)
         {
-            session.Data.Json(json => Fill(json, change, brief));
+            session.Data.Json(DifferenceOutput.Of(change, brief));
             return;
         }
 
@@ -158,13 +146,5 @@ internal sealed class DiffCommand
                 hasColours && line[0] is '-' or '+' ? $"\e[{(line[0] == '-' ? 31 : 32)}m{line}\e[0m" : line
             );
         }
-    }
-
-    private static void Fill(Utf8JsonWriter json, KeyChange change, bool brief)
-    {
-        json.WriteString("change", change.Kind);
-        DataWriter.Bytes(json, "key", change.Key);
-        EventText.Pair(json, "before", change.Before, brief);
-        EventText.Pair(json, "after", change.After, brief);
     }
 }

@@ -86,9 +86,9 @@ internal static class HistoryCommand
     private static void Write(CommandSession session, ByteString key, Changes changes)
     {
         session.Data.Records(
-            "changes",
             [.. changes.Kept.Reverse()],
-            EventText.Fill,
+            ChangeOutput.Of,
+            all => new HistoryOutput(changes.Compacted, changes.NewestLeftOut > 0, all),
             ["REVISION", "CHANGE", "VERSION", "VALUE"],
             change =>
                 [
@@ -96,12 +96,7 @@ internal static class HistoryCommand
                     EventText.Kind(change),
                     change.Kv.Version.ToString(CultureInfo.InvariantCulture),
                     DataWriter.Printable(change.Kv.Value),
-                ],
-            json =>
-            {
-                json.WriteNumber("compact_revision", changes.Compacted);
-                json.WriteBoolean("more", changes.NewestLeftOut > 0);
-            }
+                ]
         );
         if (changes.Kept.Count == 0)
         {

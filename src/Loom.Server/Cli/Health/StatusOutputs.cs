@@ -1,0 +1,56 @@
+using System.Text.Json.Serialization;
+using Loom.Server.Cli.Output;
+
+namespace Loom.Server.Cli.Health;
+
+internal sealed record StatusOutput(
+    string ClusterId,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Leader,
+    string SeenBy,
+    bool Quorum,
+    bool Healthy,
+    string Headline,
+    string Placement,
+    string PlacementGoal,
+    int FurtherVotersThatMayBeLost,
+    bool CanLoseDatacenter,
+    long SizeInUseBytes,
+    long QuotaBytes,
+    long FeatureLevel,
+    IEnumerable<AlarmOutput> Alarms,
+    IEnumerable<MemberStatusOutput> Members
+) : IJsonOutput;
+
+internal sealed record AlarmOutput(
+    string Kind,
+    string MemberId,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Member
+);
+
+/// <summary>A member that was not reached lacks what only the member itself knows.</summary>
+internal sealed record MemberStatusOutput(
+    string Id,
+    string Name,
+    string Datacenter,
+    string Role,
+    bool Reachable,
+    bool HeardByPeers,
+    string State,
+    long? Term,
+    long? LastIndex,
+    long? CommitIndex,
+    long? AppliedIndex,
+    long? Lag,
+    long? Revision,
+    long? Epoch,
+    string? ApplyHash,
+    string? Failure,
+    long? DiskFreeBytes,
+    string? SpaceRefusal,
+    string? Version,
+    IEnumerable<string>? Warnings,
+    double? RttMilliseconds,
+    int? ProtocolVersion,
+    NamedValues? NoConnectionWith,
+    IEnumerable<string> ClientUrls
+);

@@ -1,0 +1,63 @@
+using System.Text.Json.Serialization;
+using Google.Protobuf;
+using Loom.Server.Cli.Output;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Jobs;
+
+internal sealed record JobOutput(
+    string Queue,
+    string Id,
+    string State,
+    int Attempts,
+    int MaxAttempts,
+    int Takeovers,
+    int Priority,
+    string CreatedAt,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? DueAt,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? EndedAt,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Worker,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error
+) : IJsonOutput
+{
+    public static JobOutput Of(JobInfo job) =>
+        new(
+            job.Queue,
+            job.Id,
+            JobTable.Text(job.State),
+            job.Attempts,
+            job.MaxAttempts,
+            job.Takeovers,
+            job.Priority,
+            JobTable.Text(job.CreatedAt),
+            job.DueAt is null ? null : JobTable.Text(job.DueAt),
+            job.EndedAt is null ? null : JobTable.Text(job.EndedAt),
+            job.Worker,
+            job.Error
+        );
+}
+
+internal sealed record JobBytesOutput(string? Payload, byte[]? PayloadBase64, string? Progress, byte[]? ProgressBase64)
+    : IJsonOutput
+{
+    public static JobBytesOutput Of(ByteString payload, ByteString progress) =>
+        new(
+            DataWriter.TryText(payload),
+            DataWriter.TryBinary(payload),
+            DataWriter.TryText(progress),
+            DataWriter.TryBinary(progress)
+        );
+}
+
+internal sealed record JobListOutput(bool More, IEnumerable<JobOutput> Jobs) : IJsonOutput;
+
+internal sealed record JobChangeOutput(bool Changed) : IJsonOutput;
+
+internal sealed record ScheduleOutput(string Queue, string Name, string Cron, string TimeZone, string Next)
+    : IJsonOutput
+{
+    public static ScheduleOutput Of(string queue, JobSchedule schedule) =>
+        new(queue, schedule.Name, schedule.Cron, schedule.Options.TimeZone, JobTable.Text(schedule.Next));
+}
+
+internal sealed record ScheduleListOutput(IEnumerable<ScheduleOutput> Schedules) : IJsonOutput;

@@ -1,0 +1,25 @@
+using Loom.Server.Cli.Output;
+
+namespace Loom.Server.Cli.Members;
+
+internal sealed record MemberOutput(
+    string Id,
+    string Name,
+    string Datacenter,
+    string Role,
+    IEnumerable<string> PeerUrls,
+    IEnumerable<string> ClientUrls
+) : IJsonOutput;
+
+internal sealed record MemberListOutput(IEnumerable<MemberOutput> Members) : IJsonOutput;
+
+internal sealed record AutopilotOutput(string Leader, string Autopilot) : IJsonOutput;
+
+internal sealed record PlanOutput(
+    string Plan,
+    IEnumerable<PlanCheckOutput> Answers,
+    IEnumerable<string> Steps,
+    string Mended
+) : IJsonOutput;
+
+internal sealed record PlanCheckOutput(string Question, bool Yes, string Because);

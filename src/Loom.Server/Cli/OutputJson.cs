@@ -1,0 +1,68 @@
+using System.Text.Json.Serialization;
+using Loom.Server.Cli.Backups;
+using Loom.Server.Cli.BugReport;
+using Loom.Server.Cli.Contexts;
+using Loom.Server.Cli.Doctor;
+using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Health;
+using Loom.Server.Cli.Investigation;
+using Loom.Server.Cli.Jobs;
+using Loom.Server.Cli.Keys;
+using Loom.Server.Cli.Locking;
+using Loom.Server.Cli.Manual;
+using Loom.Server.Cli.Members;
+using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Recovery;
+using Loom.Server.Cli.Revisions;
+
+namespace Loom.Server.Cli;
+
+/// <summary>The JSON that commands print. A null is left out, unless its property says otherwise.</summary>
+[JsonSourceGenerationOptions(
+    PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    GenerationMode = JsonSourceGenerationMode.Serialization
+)]
+[JsonSerializable(typeof(AuditOutput))]
+[JsonSerializable(typeof(AutopilotOutput))]
+[JsonSerializable(typeof(BackupFileOutput))]
+[JsonSerializable(typeof(BackupKeyOutput))]
+[JsonSerializable(typeof(BackupListOutput))]
+[JsonSerializable(typeof(BackupOutput))]
+[JsonSerializable(typeof(ChangeOutput))]
+[JsonSerializable(typeof(ContextListOutput))]
+[JsonSerializable(typeof(ContextOutput))]
+[JsonSerializable(typeof(CountOutput))]
+[JsonSerializable(typeof(DeleteOutput))]
+[JsonSerializable(typeof(DiffOutput))]
+[JsonSerializable(typeof(DifferenceOutput))]
+[JsonSerializable(typeof(DoctorOutput))]
+[JsonSerializable(typeof(EventListOutput))]
+[JsonSerializable(typeof(EventOutput))]
+[JsonSerializable(typeof(Explanation))]
+[JsonSerializable(typeof(ExplanationListOutput))]
+[JsonSerializable(typeof(HistoryOutput))]
+[JsonSerializable(typeof(JobBytesOutput))]
+[JsonSerializable(typeof(JobChangeOutput))]
+[JsonSerializable(typeof(JobListOutput))]
+[JsonSerializable(typeof(JobOutput))]
+[JsonSerializable(typeof(LeaseListOutput))]
+[JsonSerializable(typeof(LeaseOutput))]
+[JsonSerializable(typeof(LockOutput))]
+[JsonSerializable(typeof(MemberListOutput))]
+[JsonSerializable(typeof(MemberOutput))]
+[JsonSerializable(typeof(PairOutput))]
+[JsonSerializable(typeof(PlanOutput))]
+[JsonSerializable(typeof(PutOutput))]
+[JsonSerializable(typeof(RangeOutput))]
+[JsonSerializable(typeof(RecoverOutput))]
+[JsonSerializable(typeof(ReportOutput))]
+[JsonSerializable(typeof(RestoreOutput))]
+[JsonSerializable(typeof(RevokeOutput))]
+[JsonSerializable(typeof(ScheduleListOutput))]
+[JsonSerializable(typeof(ScheduleOutput))]
+[JsonSerializable(typeof(StatusOutput))]
+[JsonSerializable(typeof(TxnOutput))]
+[JsonSerializable(typeof(VerifyOutput))]
+[JsonSerializable(typeof(WhyOutput))]
+internal sealed partial class OutputJson : JsonSerializerContext;
