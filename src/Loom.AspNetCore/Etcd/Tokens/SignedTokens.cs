@@ -1,10 +1,9 @@
-using System.Buffers;
-using System.Buffers.Text;
-using System.Text;
-using System.Text.Json;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Loom.Store;
+using Microsoft.IdentityModel.JsonWebTokens;
+using Microsoft.IdentityModel.Tokens;
 
 namespace Loom.AspNetCore.Etcd.Tokens;
 
@@ -16,12 +15,22 @@ namespace Loom.AspNetCore.Etcd.Tokens;
 internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvider? time = null)
 {
     private readonly TimeProvider time = time ?? TimeProvider.System;
-    private readonly string header = Encode(new JsonObject { ["alg"] = key.Method, ["typ"] = "JWT" });
+    private readonly JsonWebTokenHandler handler = new() { SetDefaultTimesOnTokenCreation = false };
+    private readonly TokenValidationParameters rules = new()
+    {
+        IssuerSigningKey = key.Verifier,
+        ValidAlgorithms = [key.Method],
+
+        // etcd's tokens name no issuer and no audience. Read checks the times, on this member's clock and without skew.
+        ValidateIssuer = false,
+        ValidateAudience = false,
+        ValidateLifetime = false,
+    };
 
     /// <exception cref="RpcException">Only the public key is here.</exception>
     public void RequireIssuer()
     {
-        if (key.Sign is null)
+        if (key.Signer is null)
         {
             throw new RpcException(
                 new Status(StatusCode.Unknown, "auth: token signing attempted with verify-only key")
@@ -38,63 +47,33 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
             ["revision"] = authRevision,
             ["username"] = user,
         };
-        string signed = $"{header}.{Encode(claims)}";
-        return $"{signed}.{Base64Url.EncodeToString(key.Sign!(Encoding.ASCII.GetBytes(signed)))}";
+        return handler.CreateToken(claims.ToJsonString(), new SigningCredentials(key.Signer, key.Method));
     }
 
-    /// <summary>Whose token it is; null: it is none of these, or its time is over.</summary>
+    /// <summary>Whose token it is. Null: it is malformed, has another signature, or is not valid at this time.</summary>
     public LoomIdentity? Read(string token)
     {
-        int dot = token.LastIndexOf('.');
-        int first = token.IndexOf('.', StringComparison.Ordinal);
-        if (
-            first < 0
-            || first == dot
-            || !TryDecode(token.AsSpan(dot + 1), out byte[] signature)
-            || !key.Verify(Encoding.UTF8.GetBytes(token[..dot]), signature)
-        )
+        // The handler has no keys to fetch, so its task is complete. It returns a failure, and does not throw it.
+        TokenValidationResult result = handler.ValidateTokenAsync(token, rules).GetAwaiter().GetResult();
+        if (result is not { IsValid: true, SecurityToken: JsonWebToken signed })
         {
             return null;
         }
 
-        // What is read from here on was written by a holder of the key.
-        return TryDecode(token.AsSpan(first + 1, dot - first - 1), out byte[] claims) ? Read(claims) : null;
+        double now = time.GetUtcNow().ToUnixTimeMilliseconds() / 1000.0;
+        return
+            now < Number(signed, "exp", absent: double.MaxValue)
+            && now >= Number(signed, "nbf", absent: 0)
+            && signed.TryGetPayloadValue("username", out object user)
+            && user is string { Length: > 0 } name
+            && Number(signed, "revision", absent: null) is { } revision
+            ? LoomIdentity.OfUser(name, (long)revision)
+            : null;
     }
 
-    private LoomIdentity? Read(byte[] claims)
-    {
-        try
-        {
-            using JsonDocument document = JsonDocument.Parse(claims);
-            JsonElement root = document.RootElement;
-            double now = time.GetUtcNow().ToUnixTimeMilliseconds() / 1000.0;
-            bool isNow =
-                (!root.TryGetProperty("exp", out JsonElement end) || now < end.GetDouble())
-                && (!root.TryGetProperty("nbf", out JsonElement begin) || now >= begin.GetDouble());
-            return
-                isNow
-                && root.TryGetProperty("username", out JsonElement user)
-                && user.GetString() is { Length: > 0 } name
-                && root.TryGetProperty("revision", out JsonElement revision)
-                ? LoomIdentity.OfUser(name, (long)revision.GetDouble())
-                : null;
-        }
-        catch (Exception exception) when (exception is JsonException or InvalidOperationException or FormatException)
-        {
-            return null;
-        }
-    }
-
-    private static string Encode(JsonObject part) =>
-        Base64Url.EncodeToString(Encoding.UTF8.GetBytes(part.ToJsonString()));
-
-    private static bool TryDecode(ReadOnlySpan<char> text, out byte[] bytes)
-    {
-        bytes = new byte[Base64Url.GetMaxDecodedLength(text.Length)];
-
-        // TryDecodeFromChars would throw for a letter that does not belong there.
-        bool isDone = Base64Url.DecodeFromChars(text, bytes, out _, out int length) == OperationStatus.Done;
-        Array.Resize(ref bytes, length);
-        return isDone;
-    }
+    /// <summary>Null: the claim is no number.</summary>
+    private static double? Number(JsonWebToken token, string name, double? absent) =>
+        !token.TryGetPayloadValue(name, out object claim) ? absent
+        : claim is int or long or double or decimal ? Convert.ToDouble(claim, CultureInfo.InvariantCulture)
+        : null;
 }
