@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using System.Threading.Channels;
+using DotNext.Threading;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
@@ -20,7 +20,7 @@ internal sealed class LoomDashboard
     private const int CallsAtOnce = 4;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    private readonly Channel<bool> turns = Channel.CreateBounded<bool>(CallsAtOnce);
+    private readonly AsyncLock turns = AsyncLock.Semaphore(CallsAtOnce, CallsAtOnce);
     private readonly RequestBudget requests;
     private readonly ResponseBudget responses;
     private readonly Callers callers;
@@ -168,29 +168,22 @@ internal sealed class LoomDashboard
 
     private async Task<JsonObject> ReadInTurnAsync(string name, DashboardCall call)
     {
-        await turns.Writer.WriteAsync(true, call.Token).ConfigureAwait(false);
-        try
+        using AsyncLock.Scope held = await turns.AcquireAsync(call.Token).ConfigureAwait(false);
+        return name switch
         {
-            return name switch
-            {
-                "ping" => [],
-                "keys" => DashboardKeys.List(call),
-                "value" => DashboardKeys.Value(call),
-                "history" => await DashboardHistory.ReadAsync(call).ConfigureAwait(false),
-                "leases" => await lists.LeasesAsync(call).ConfigureAwait(false),
-                "locks" => await lists.LocksAsync(call).ConfigureAwait(false),
-                "queues" => await DashboardJobs.QueuesAsync(call).ConfigureAwait(false),
-                "jobs" => await DashboardJobs.ListAsync(call).ConfigureAwait(false),
-                _ => throw new DashboardRefusal(
-                    StatusCodes.Status404NotFound,
-                    "This member has no such call. Reload the page."
-                ),
-            };
-        }
-        finally
-        {
-            turns.Reader.TryRead(out _);
-        }
+            "ping" => [],
+            "keys" => DashboardKeys.List(call),
+            "value" => DashboardKeys.Value(call),
+            "history" => await DashboardHistory.ReadAsync(call).ConfigureAwait(false),
+            "leases" => await lists.LeasesAsync(call).ConfigureAwait(false),
+            "locks" => await lists.LocksAsync(call).ConfigureAwait(false),
+            "queues" => await DashboardJobs.QueuesAsync(call).ConfigureAwait(false),
+            "jobs" => await DashboardJobs.ListAsync(call).ConfigureAwait(false),
+            _ => throw new DashboardRefusal(
+                StatusCodes.Status404NotFound,
+                "This member has no such call. Reload the page."
+            ),
+        };
     }
 
     /// <summary>Only a token counts. A browser shows its certificate for any page that asks.</summary>

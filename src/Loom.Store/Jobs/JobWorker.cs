@@ -1,3 +1,4 @@
+using DotNext.Threading;
 using Loom.Store.Jobs;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -18,7 +19,7 @@ public sealed class JobWorker : IAsyncDisposable
     private readonly Task background;
 
     // Never disposed of: they hold no handle or timer, and callers may still be leaving them.
-    private readonly SemaphoreSlim turn = new(1);
+    private readonly AsyncLock turn = AsyncLock.Exclusive();
     private readonly CancellationTokenSource stop = new();
 
     // A hint only, so threads may race on it.
@@ -93,30 +94,23 @@ public sealed class JobWorker : IAsyncDisposable
     private async ValueTask<OpenJob> NextAsync(WorkerLoad? load, CancellationToken token)
     {
         TimeProvider time = Parts.Store.Time;
-        await turn.WaitAsync(token).ConfigureAwait(false);
-        try
+        using AsyncLock.Scope held = await turn.AcquireAsync(token).ConfigureAwait(false);
+        while (true)
         {
-            while (true)
+            AsyncStateTracker.Token seen = Parts.View.JobsChanged.CurrentState;
+            DateTimeOffset? due = null;
+            if (
+                load is not { RunsOneAlone: true }
+                && Parts.View.Take(time.GetUtcNow(), Random.Shared.Next(choice), load?.IsIdle ?? true, out due)
+                    is { } job
+            )
             {
-                Task change = Parts.View.JobsChanged.Next;
-                DateTimeOffset? due = null;
-                if (
-                    load is not { RunsOneAlone: true }
-                    && Parts.View.Take(time.GetUtcNow(), Random.Shared.Next(choice), load?.IsIdle ?? true, out due)
-                        is { } job
-                )
-                {
-                    load?.Enter(job.NeedsIdleWorker);
-                    return job;
-                }
-
-                choice = 1;
-                await AsyncSignal.WaitAsync(change, due, time, token).ConfigureAwait(false);
+                load?.Enter(job.NeedsIdleWorker);
+                return job;
             }
-        }
-        finally
-        {
-            turn.Release();
+
+            choice = 1;
+            await Parts.View.JobsChanged.WaitUntilAsync(seen, due, time, token).ConfigureAwait(false);
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Store.Jobs;
 
@@ -14,9 +15,9 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
     private Mirror mirror = new();
     private ExceptionDispatchInfo? failure;
 
-    public AsyncSignal JobsChanged { get; } = new();
+    public AsyncStateTracker JobsChanged { get; } = new();
 
-    public AsyncSignal SchedulesChanged { get; } = new();
+    public AsyncStateTracker SchedulesChanged { get; } = new();
 
     /// <summary>The view follows its queue no more, and never will again.</summary>
     public bool HasFailed => Volatile.Read(ref failure) is not null;
@@ -37,8 +38,8 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
 #pragma warning restore CA1031
         {
             Volatile.Write(ref failure, ExceptionDispatchInfo.Capture(exception));
-            JobsChanged.Tell();
-            SchedulesChanged.Tell();
+            JobsChanged.TryAdvance();
+            SchedulesChanged.TryAdvance();
         }
     }
 
@@ -59,7 +60,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             mirror.Jobs.Offer(job);
         }
 
-        JobsChanged.Tell();
+        JobsChanged.TryAdvance();
     }
 
     public (JobSchedule Schedule, long ModRevision)[] Schedules()
@@ -135,8 +136,8 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             held.Keys.ToList().ForEach(CheckHeld);
         }
 
-        JobsChanged.Tell();
-        SchedulesChanged.Tell();
+        JobsChanged.TryAdvance();
+        SchedulesChanged.TryAdvance();
         return new Revision(fresh.Revision);
     }
 
@@ -154,7 +155,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             }
         }
 
-        JobsChanged.Tell();
+        JobsChanged.TryAdvance();
     }
 
     /// <summary>Returns the job's id if the key is a claim.</summary>
@@ -181,7 +182,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
                 target.Schedules[name] = (schedule, pair.ModRevision.Number);
             }
 
-            SchedulesChanged.Tell();
+            SchedulesChanged.TryAdvance();
         }
 
         return null;

@@ -1,3 +1,5 @@
+using DotNext.Threading;
+
 namespace Loom.Store.Jobs;
 
 /// <summary>Enqueues the jobs of schedules that are due. Every worker runs one, so none has to be started or elected.</summary>
@@ -16,9 +18,9 @@ internal sealed class Scheduler(WorkerParts worker)
         {
             while (true)
             {
-                Task change = worker.View.SchedulesChanged.Next;
+                AsyncStateTracker.Token seen = worker.View.SchedulesChanged.CurrentState;
                 DateTimeOffset? next = await FireDueAsync(stop).ConfigureAwait(false);
-                await AsyncSignal.WaitAsync(change, next, time, stop).ConfigureAwait(false);
+                await worker.View.SchedulesChanged.WaitUntilAsync(seen, next, time, stop).ConfigureAwait(false);
             }
         }
         catch (Exception exception)

@@ -1,3 +1,4 @@
+using DotNext.Threading;
 using Loom.Store.Locks;
 
 namespace Loom.Store.Jobs;
@@ -5,7 +6,7 @@ namespace Loom.Store.Jobs;
 /// <summary>The lease that carries all claims of one worker. A new one replaces one that is lost.</summary>
 internal sealed class WorkerLease(ILoomStore store, JobWorkerOptions options) : IAsyncDisposable
 {
-    private readonly SemaphoreSlim turn = new(1);
+    private readonly AsyncLock turn = AsyncLock.Exclusive();
     private volatile RenewedLease? claims;
     private bool isDisposed;
 
@@ -17,38 +18,22 @@ internal sealed class WorkerLease(ILoomStore store, JobWorkerOptions options) : 
             return living;
         }
 
-        await turn.WaitAsync(token).ConfigureAwait(false);
-        try
+        using AsyncLock.Scope held = await turn.AcquireAsync(token).ConfigureAwait(false);
+        ObjectDisposedException.ThrowIf(isDisposed, typeof(JobWorker));
+        if (claims is not { Lives: true })
         {
-            ObjectDisposedException.ThrowIf(isDisposed, typeof(JobWorker));
-            if (claims is not { Lives: true })
-            {
-                await RevokeAsync().ConfigureAwait(false);
-                claims = await RenewedLease
-                    .GrantAsync(store, options.TimeToLive, store.Time, token)
-                    .ConfigureAwait(false);
-            }
+            await RevokeAsync().ConfigureAwait(false);
+            claims = await RenewedLease.GrantAsync(store, options.TimeToLive, store.Time, token).ConfigureAwait(false);
+        }
 
-            return claims;
-        }
-        finally
-        {
-            turn.Release();
-        }
+        return claims;
     }
 
     public async ValueTask DisposeAsync()
     {
-        await turn.WaitAsync().ConfigureAwait(false);
-        try
-        {
-            isDisposed = true;
-            await RevokeAsync().ConfigureAwait(false);
-        }
-        finally
-        {
-            turn.Release();
-        }
+        using AsyncLock.Scope held = await turn.AcquireAsync(CancellationToken.None).ConfigureAwait(false);
+        isDisposed = true;
+        await RevokeAsync().ConfigureAwait(false);
     }
 
     private ValueTask RevokeAsync()

@@ -1,8 +1,10 @@
+using DotNext.Threading;
+
 namespace Loom.Store.Jobs;
 
 /// <summary>The jobs that one runner is claiming or running. A job that must run alone gets no other beside it (J4).</summary>
-/// <param name="changed">Told when the last job has left.</param>
-internal sealed class WorkerLoad(AsyncSignal changed)
+/// <param name="changed">Advances when the last job has left.</param>
+internal sealed class WorkerLoad(AsyncStateTracker changed)
 {
     private const int Alone = -1;
 
@@ -19,7 +21,7 @@ internal sealed class WorkerLoad(AsyncSignal changed)
     {
         if (Interlocked.Add(ref jobs, wasAlone ? -Alone : -1) == 0)
         {
-            changed.Tell();
+            changed.TryAdvance();
         }
     }
 }

@@ -1,7 +1,9 @@
+using DotNext.Threading;
 using Loom.Raft;
 using Loom.Store.Jobs;
 using Loom.Store.Tests.Typed;
 using Loom.TestSupport;
+using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;
 using static Loom.Store.Tests.Jobs.JobTesting;
 
@@ -11,34 +13,20 @@ namespace Loom.Store.Tests.Jobs;
 internal sealed class JobRunnerTests
 {
     [Test]
-    public async Task A_waiter_gets_a_task_while_changes_are_told()
+    public async Task A_waiter_misses_no_change_that_races_with_its_wait()
     {
-        AsyncSignal change = new();
-        using CancellationTokenSource stop = new();
-        Task telling = Task.Factory.StartNew(
-            () =>
-            {
-                while (!stop.IsCancellationRequested)
-                {
-                    change.Tell();
-                }
-            },
-            CancellationToken.None,
-            TaskCreationOptions.LongRunning,
-            TaskScheduler.Default
-        );
-        try
+        // Each round has one change, which races with the start of the wait. No later change or timer hides its loss.
+        AsyncStateTracker changes = new();
+        FakeTimeProvider frozen = new();
+        for (int i = TestRun.Samples(100_000); i > 0; i--)
         {
-            for (int i = TestRun.Samples(2_000_000); i > 0; i--)
-            {
-                _ = change.Next;
-                change.Tell();
-            }
-        }
-        finally
-        {
-            await stop.CancelAsync();
-            await telling;
+            AsyncStateTracker.Token seen = changes.CurrentState;
+            DateTimeOffset? until = i % 2 == 0 ? null : frozen.GetUtcNow().AddSeconds(1);
+            Task change = Task.Run(() => changes.TryAdvance());
+            await changes
+                .WaitUntilAsync(seen, until, frozen, CancellationToken.None)
+                .WaitAsync(TimeSpan.FromMinutes(2));
+            await change;
         }
     }
 
