@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
+using Loom.Raft.Diagnostics;
 #endif
 
 namespace Loom.Raft.Log;

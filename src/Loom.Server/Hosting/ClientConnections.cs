@@ -1,6 +1,5 @@
 using System.Net;
 using Loom.AspNetCore.Errors;
-using Loom.AspNetCore.Etcd;
 using Loom.Raft.Platform;
 using Loom.Raft.Tls;
 using Microsoft.AspNetCore.Connections;
