@@ -23,23 +23,19 @@ internal static class Program
             }
 
             return args is ["serve", ..]
-                ? await ServeCommand
-                    .RunAsync(
-                        args[1..],
-                        context.Environment,
-                        context.Output,
-                        context.Error,
-                        StoreOpening.OpenAsync,
-                        CancellationToken.None
-                    )
-                    .ConfigureAwait(false)
-                : await LoomCommandLine
-                    .RunAsync(args, context, [DemoCommand.Create(context)], CancellationToken.None)
-                    .ConfigureAwait(false);
+                ? await ServeCommand.RunAsync(
+                    args[1..],
+                    context.Environment,
+                    context.Output,
+                    context.Error,
+                    StoreOpening.OpenAsync,
+                    CancellationToken.None
+                )
+                : await LoomCommandLine.RunAsync(args, context, [DemoCommand.Create(context)], CancellationToken.None);
         }
         finally
         {
-            await context.Output.FlushAsync().ConfigureAwait(false);
+            await context.Output.FlushAsync();
         }
     }
 }

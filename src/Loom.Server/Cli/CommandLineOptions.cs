@@ -114,7 +114,7 @@ internal sealed class CommandLineOptions
         try
         {
             using CommandSession session = Open(parsed, cancellationToken);
-            return await action(parsed, session).ConfigureAwait(false);
+            return await action(parsed, session);
         }
         catch (CommandException exception)
         {
@@ -127,7 +127,7 @@ internal sealed class CommandLineOptions
         }
         finally
         {
-            await context.Output.FlushAsync(CancellationToken.None).ConfigureAwait(false);
+            await context.Output.FlushAsync(CancellationToken.None);
         }
     }
 

@@ -51,7 +51,7 @@ internal static class DemoCommand
                         BasePort = parsed.GetValue(basePort),
                     };
                     Check(options);
-                    return await DemoProgram.RunAsync(options).ConfigureAwait(false);
+                    return await DemoProgram.RunAsync(options);
                 }
                 catch (CommandException exception)
                 {

@@ -12,7 +12,7 @@ internal static class LocalFiles
     {
         try
         {
-            return await work().ConfigureAwait(false);
+            return await work();
         }
         catch (LoomException exception)
         {

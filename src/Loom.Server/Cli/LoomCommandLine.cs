@@ -56,7 +56,7 @@ internal static class LoomCommandLine
         ParseResult parsed = root.Parse(arguments);
         if (OldSpellings.Translate(root, arguments, parsed) is var (translated, warning))
         {
-            await context.Error.WriteLineAsync(warning).ConfigureAwait(false);
+            await context.Error.WriteLineAsync(warning);
             parsed = root.Parse(translated);
         }
 
@@ -76,11 +76,11 @@ internal static class LoomCommandLine
         };
         try
         {
-            return await parsed.InvokeAsync(configuration, cancellationToken).ConfigureAwait(false);
+            return await parsed.InvokeAsync(configuration, cancellationToken);
         }
         finally
         {
-            await context.Output.FlushAsync(CancellationToken.None).ConfigureAwait(false);
+            await context.Output.FlushAsync(CancellationToken.None);
         }
     }
 

@@ -46,7 +46,7 @@ internal static class ServeCommand
             return ExitCode.Usage;
         }
 
-        return await new NodeHost(settings, open, error).RunAsync(stop).ConfigureAwait(false);
+        return await new NodeHost(settings, open, error).RunAsync(stop);
     }
 
     private static void WriteHelp(TextWriter output)

@@ -16,7 +16,7 @@ internal sealed class ClientListeners(IConnectionListenerFactory sockets, Client
     public async ValueTask<IConnectionListener> BindAsync(
         EndPoint endpoint,
         CancellationToken cancellationToken = default
-    ) => new Listener(await sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false), connections);
+    ) => new Listener(await sockets.BindAsync(endpoint, cancellationToken), connections);
 
     private static IPAddress? AddressOf(ConnectionContext connection) =>
         (connection.RemoteEndPoint as IPEndPoint)?.Address;
@@ -27,14 +27,14 @@ internal sealed class ClientListeners(IConnectionListenerFactory sockets, Client
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            while (await inner.AcceptAsync(cancellationToken).ConfigureAwait(false) is { } accepted)
+            while (await inner.AcceptAsync(cancellationToken) is { } accepted)
             {
                 if (connections.TryEnter(AddressOf(accepted)))
                 {
                     return new Counted(accepted, connections);
                 }
 
-                await accepted.DisposeAsync().ConfigureAwait(false);
+                await accepted.DisposeAsync();
             }
 
             return null;
@@ -98,8 +98,8 @@ internal sealed class ClientListeners(IConnectionListenerFactory sockets, Client
         public override async ValueTask DisposeAsync()
         {
             IPAddress? from = AddressOf(inner);
-            await inner.DisposeAsync().ConfigureAwait(false);
-            await base.DisposeAsync().ConfigureAwait(false);
+            await inner.DisposeAsync();
+            await base.DisposeAsync();
             if (Interlocked.Exchange(ref left, 1) == 0)
             {
                 connections.Leave(from);

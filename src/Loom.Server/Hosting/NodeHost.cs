@@ -80,7 +80,7 @@ internal sealed class NodeHost
         using ILoggerFactory loggers = LoggerFactory.Create(ConfigureLogging);
         try
         {
-            return await RunAsync(loggers, stopping).ConfigureAwait(false);
+            return await RunAsync(loggers, stopping);
         }
         catch (ConfigurationException exception)
         {
@@ -139,14 +139,14 @@ internal sealed class NodeHost
         using NodeTracing? tracing = NodeTracing.Start(settings, loggers, Print);
         TlsPort? tls = NodeCertificates.OpenClients(settings, loggers, Print);
         NodeCertificates.CheckPeers(settings, loggers, Print);
-        (ILoomReplica store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token).ConfigureAwait(false);
+        (ILoomReplica store, NodeServer server) = await StartAsync(loggers, tls, stopping.Token);
         claimed.Dispose();
         Task ready = AnnounceWhenReadyAsync(store, server, stopping.Token);
-        string? failure = await WatchAsync(store, stopping.Token).ConfigureAwait(false);
+        string? failure = await WatchAsync(store, stopping.Token);
         if (failure is not null)
         {
-            await stopping.CancelAsync().ConfigureAwait(false);
-            await ready.ConfigureAwait(false);
+            await stopping.CancelAsync();
+            await ready;
             Print($"error: this member serves nothing more: {failure}");
             using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
             await EndAsync(store, server, drained.Token)
@@ -155,8 +155,8 @@ internal sealed class NodeHost
             return ExitCode.Failure;
         }
 
-        await ready.ConfigureAwait(false);
-        return await StopAsync(store, server).ConfigureAwait(false);
+        await ready;
+        return await StopAsync(store, server);
     }
 
     /// <summary>Store and client port start side by side. If one of them fails, neither is left open.</summary>
@@ -169,15 +169,13 @@ internal sealed class NodeHost
         Task<ILoomReplica> opening = Task.Run(() => open(settings, loggers, stop), CancellationToken.None);
         try
         {
-            NodeServer server = await NodeServer
-                .StartAsync(opening, settings, tls, ConfigureLogging, stop)
-                .ConfigureAwait(false);
-            return (await opening.ConfigureAwait(false), server);
+            NodeServer server = await NodeServer.StartAsync(opening, settings, tls, ConfigureLogging, stop);
+            return (await opening, server);
         }
         catch
         {
-            ILoomReplica store = await opening.ConfigureAwait(false);
-            await store.DisposeAsync().ConfigureAwait(false);
+            ILoomReplica store = await opening;
+            await store.DisposeAsync();
             throw;
         }
     }
@@ -210,7 +208,7 @@ internal sealed class NodeHost
         using PeriodicTimer timer = new(FailurePoll);
         try
         {
-            while (await timer.WaitForNextTickAsync(stop).ConfigureAwait(false))
+            while (await timer.WaitForNextTickAsync(stop))
             {
                 if (store.Status.Raft.Failure is { } failure)
                 {
@@ -244,7 +242,7 @@ internal sealed class NodeHost
                 {
                     // A barrier goes on while the line below is written: with slow disks each one takes over a second.
                     barrier ??= store.ReadBarrierAsync(stop).AsTask();
-                    await barrier.WaitAsync(TimeSpan.FromSeconds(1), stop).ConfigureAwait(false);
+                    await barrier.WaitAsync(TimeSpan.FromSeconds(1), stop);
                     break;
                 }
                 catch (Exception exception)
@@ -265,14 +263,14 @@ internal sealed class NodeHost
                     Print(waiting);
                 }
 
-                await Task.Delay(50, stop).ConfigureAwait(false);
+                await Task.Delay(50, stop);
             }
 
             // Not the ready line: what the cluster can lose changes, and systemd would go on showing it.
             systemd.Started($"serves {string.Join(' ', server.Addresses.Bound)}; loom status shows the cluster");
-            await HearVotersAsync(store, stop).ConfigureAwait(false);
+            await HearVotersAsync(store, stop);
             Print(ReadyLine(store.Status, server.Addresses));
-            if (await OpenClientPort.FindAsync(store, settings, stop).ConfigureAwait(false) is { } open)
+            if (await OpenClientPort.FindAsync(store, settings, stop) is { } open)
             {
                 Print("warning: " + open);
             }
@@ -295,7 +293,7 @@ internal sealed class NodeHost
             && Environment.TickCount64 < until
         )
         {
-            await Task.Delay(20, stop).ConfigureAwait(false);
+            await Task.Delay(20, stop);
         }
     }
 
@@ -306,9 +304,9 @@ internal sealed class NodeHost
         server.Health.Stopping = true;
         Task limit = Task.Delay(StopLimit, time);
         Task end = HandOverAndEndAsync(store, server);
-        if (await Task.WhenAny(end, limit).ConfigureAwait(false) == end)
+        if (await Task.WhenAny(end, limit) == end)
         {
-            await end.ConfigureAwait(false);
+            await end;
             Print("stopped");
         }
         else
@@ -330,7 +328,7 @@ internal sealed class NodeHost
             try
             {
                 using CancellationTokenSource limit = new(HandOverLimit, time);
-                await store.Cluster.TransferLeadershipAsync(default, limit.Token).ConfigureAwait(false);
+                await store.Cluster.TransferLeadershipAsync(default, limit.Token);
             }
             catch (Exception exception) when (exception is LoomException or OperationCanceledException)
             {
@@ -338,7 +336,7 @@ internal sealed class NodeHost
             }
         }
 
-        await EndAsync(store, server, drained.Token).ConfigureAwait(false);
+        await EndAsync(store, server, drained.Token);
     }
 
     private static async Task EndAsync(ILoomReplica store, NodeServer server, CancellationToken drained)
@@ -348,9 +346,9 @@ internal sealed class NodeHost
 
         // Calls that still wait are answered by the store that closes, while the web server aborts their connections,
         // for which it takes a second of its own.
-        await store.DisposeAsync().ConfigureAwait(false);
-        await ended.ConfigureAwait(false);
-        await server.DisposeAsync().ConfigureAwait(false);
+        await store.DisposeAsync();
+        await ended;
+        await server.DisposeAsync();
     }
 
     private static string ReadyLine(LoomStatus status, NodeAddresses addresses)

@@ -131,7 +131,7 @@ internal sealed class NodeServer : IAsyncDisposable
         try
         {
             application.MapGrpcApi();
-            store = await opening.ConfigureAwait(false);
+            store = await opening;
             application.MapHttpApi(
                 store,
                 bodies,
@@ -146,12 +146,12 @@ internal sealed class NodeServer : IAsyncDisposable
             application
                 .Services.GetRequiredService<PortRpcHandlers>()
                 .Start(() => NodePortReport.Of(settings), tls is null ? null : () => tls.Certificates);
-            await ListenAsync(application, settings, cancellationToken).ConfigureAwait(false);
+            await ListenAsync(application, settings, cancellationToken);
             return new NodeServer(application);
         }
         catch
         {
-            await application.DisposeAsync().ConfigureAwait(false);
+            await application.DisposeAsync();
             throw;
         }
     }
@@ -193,13 +193,10 @@ internal sealed class NodeServer : IAsyncDisposable
     /// </summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await application
-            .Services.GetRequiredService<OpenStreams>()
-            .EndAsync(StreamsTimeout, cancellationToken)
-            .ConfigureAwait(false);
+        await application.Services.GetRequiredService<OpenStreams>().EndAsync(StreamsTimeout, cancellationToken);
         try
         {
-            await application.StopAsync(cancellationToken).ConfigureAwait(false);
+            await application.StopAsync(cancellationToken);
         }
         catch (OperationCanceledException)
         {
@@ -217,7 +214,7 @@ internal sealed class NodeServer : IAsyncDisposable
     {
         try
         {
-            await application.StartAsync(cancellationToken).ConfigureAwait(false);
+            await application.StartAsync(cancellationToken);
         }
         catch (Exception exception) when (exception is IOException or SocketException)
         {

@@ -20,9 +20,7 @@ internal sealed class OnePort(ClientConnections connections, TimeSpan? timeout =
         connections.Begin(connection);
         try
         {
-            http2 = await Http2Preface
-                .FindAsync(connection, timeout ?? Http2Preface.SilenceTimeout)
-                .ConfigureAwait(false);
+            http2 = await Http2Preface.FindAsync(connection, timeout ?? Http2Preface.SilenceTimeout);
         }
         finally
         {
@@ -39,6 +37,6 @@ internal sealed class OnePort(ClientConnections connections, TimeSpan? timeout =
             Http2Preface.Announce(connection);
         }
 
-        await next(connection).ConfigureAwait(false);
+        await next(connection);
     }
 }

@@ -18,7 +18,7 @@ internal static class OpenClientPort
     {
         try
         {
-            AuthStatus users = await store.Auth.StatusAsync(cancellationToken).ConfigureAwait(false);
+            AuthStatus users = await store.Auth.StatusAsync(cancellationToken);
             return Warning(settings.ListenClientUrls, settings.ClientTls, users.IsEnabled);
         }
         catch (LoomException)

@@ -13,7 +13,7 @@ internal static class StoreOpening
     )
     {
         settings.Store.LoggerFactory = loggers;
-        LoomStore store = await LoomStore.OpenAsync(settings.Store, cancellationToken).ConfigureAwait(false);
+        LoomStore store = await LoomStore.OpenAsync(settings.Store, cancellationToken);
         if (settings.RunsDemoWorker)
         {
             _ = Demo.DemoWorker.RunAsync(store, loggers);

@@ -55,7 +55,7 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
                     () => connection.Abort(new ConnectionAbortedException("its CA is no longer trusted")),
                     static run => new Thread(() => run()) { IsBackground = true, Name = "loom trust" }.UnsafeStart()
                 );
-                await next(connection).ConfigureAwait(false);
+                await next(connection);
             }
         );
     }
@@ -65,9 +65,9 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
         connections.Begin(connection);
         try
         {
-            if (await SpeaksTlsAsync(connection).ConfigureAwait(false))
+            if (await SpeaksTlsAsync(connection))
             {
-                await next(connection).ConfigureAwait(false);
+                await next(connection);
             }
         }
         finally
@@ -91,7 +91,7 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
         silence.CancelAfter(Limit);
         try
         {
-            ReadResult read = await input.ReadAsync(silence.Token).ConfigureAwait(false);
+            ReadResult read = await input.ReadAsync(silence.Token);
             if (read.Buffer.IsEmpty)
             {
                 input.AdvanceTo(read.Buffer.End);
@@ -106,9 +106,7 @@ internal sealed class TlsPort(TlsFiles files, ILogger log)
                 Complain(connection, "it speaks cleartext, and this port speaks TLS: its URL must begin with https");
                 if (http1)
                 {
-                    await connection
-                        .Transport.Output.WriteAsync(CleartextResponse, silence.Token)
-                        .ConfigureAwait(false);
+                    await connection.Transport.Output.WriteAsync(CleartextResponse, silence.Token);
                 }
             }
 

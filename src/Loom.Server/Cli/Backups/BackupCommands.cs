@@ -27,9 +27,9 @@ internal static class BackupCommands
         Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
         common.SetAction(command, async (parsed, session) =>
         {
-            IReadOnlyList<LoomBackupFile> files = await LocalFiles
-                .RunAsync(() => LoomBackup.List(NotEmpty(parsed, folder)))
-                .ConfigureAwait(false);
+            IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
+                LoomBackup.List(NotEmpty(parsed, folder))
+            );
             Write(session.Data, files);
             return ExitCode.Ok;
         });
@@ -46,13 +46,11 @@ internal static class BackupCommands
         BackupKeyOption key = new(command);
         common.SetAction(command, async (parsed, session) =>
         {
-            string name = await LocalFiles.RunAsync(() => FileOf(NotEmpty(parsed, path))).ConfigureAwait(false);
-            using BackupInput input = await BackupInput.OpenAsync(name, session).ConfigureAwait(false);
-            LoomBackupReport report = await LocalFiles
-                .RunAsync(() =>
-                    LoomBackup.TestRestore(input.Path, key.Load(parsed, session), session.CancellationToken)
-                )
-                .ConfigureAwait(false);
+            string name = await LocalFiles.RunAsync(() => FileOf(NotEmpty(parsed, path)));
+            using BackupInput input = await BackupInput.OpenAsync(name, session);
+            LoomBackupReport report = await LocalFiles.RunAsync(() =>
+                LoomBackup.TestRestore(input.Path, key.Load(parsed, session), session.CancellationToken)
+            );
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
             return ExitCode.Ok;
@@ -71,9 +69,9 @@ internal static class BackupCommands
         common.SetAction(command, async (parsed, session) =>
         {
             string path = NotEmpty(parsed, file);
-            LoomBackupKeys keys = await LocalFiles
-                .RunAsync(() => parsed.GetValue(rotate) ? LoomBackupKeys.Rotate(path) : LoomBackupKeys.Create(path))
-                .ConfigureAwait(false);
+            LoomBackupKeys keys = await LocalFiles.RunAsync(() =>
+                parsed.GetValue(rotate) ? LoomBackupKeys.Rotate(path) : LoomBackupKeys.Create(path)
+            );
             Write(session.Data, path, keys.Ids);
             session.Note($"note: keep a copy of {path} in a safe place; without it the backups cannot be restored");
             return ExitCode.Ok;

@@ -16,13 +16,11 @@ internal sealed class BackupInput(string path, DirectoryInfo? temporary) : IDisp
         {
             if (name == "-")
             {
-                return await CopyAsync(session.Context.Input, session.CancellationToken).ConfigureAwait(false);
+                return await CopyAsync(session.Context.Input, session.CancellationToken);
             }
 
             await using FileStream file = new(name, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete);
-            return file.CanSeek
-                ? new BackupInput(name, null)
-                : await CopyAsync(file, session.CancellationToken).ConfigureAwait(false);
+            return file.CanSeek ? new BackupInput(name, null) : await CopyAsync(file, session.CancellationToken);
         });
 
     public void Dispose() => temporary?.Delete(recursive: true);
@@ -36,7 +34,7 @@ internal sealed class BackupInput(string path, DirectoryInfo? temporary) : IDisp
             await using FileStream copy = File.Create(input.Path);
 
             // A read of a silent pipe cannot be cancelled.
-            await pipe.CopyToAsync(copy, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
+            await pipe.CopyToAsync(copy, cancellationToken).WaitAsync(cancellationToken);
             return input;
         }
         catch

@@ -55,20 +55,18 @@ internal static class RestoreCommand
             }
 
             string path = parsed.GetValue(file)!;
-            using BackupInput input = await BackupInput.OpenAsync(path, session).ConfigureAwait(false);
+            using BackupInput input = await BackupInput.OpenAsync(path, session);
             bool dry = parsed.GetValue(dryRun);
-            LoomRestoreReport report = await LocalFiles
-                .RunAsync(() =>
-                    LoomBackup.Restore(
-                        input.Path,
-                        options,
-                        parsed.GetValue(bump),
-                        dry,
-                        session.Progress.Of("restore"),
-                        session.CancellationToken
-                    )
+            LoomRestoreReport report = await LocalFiles.RunAsync(() =>
+                LoomBackup.Restore(
+                    input.Path,
+                    options,
+                    parsed.GetValue(bump),
+                    dry,
+                    session.Progress.Of("restore"),
+                    session.CancellationToken
                 )
-                .ConfigureAwait(false);
+            );
             session.Progress.Clear();
             Write(session.Data, report with { Backup = report.Backup with { Path = path } }, dry);
             if (report.HasOldToken && report.Members.Members.Any(one => one.PeerUrls.Count > 0))

@@ -24,19 +24,17 @@ internal static class SaveCommand
         common.SetAction(command, async (parsed, session) =>
         {
             string path = parsed.GetValue(file)!;
-            LoomBackupKeys? keys = await LocalFiles.RunAsync(() => key.Load(parsed, session)).ConfigureAwait(false);
+            LoomBackupKeys? keys = await LocalFiles.RunAsync(() => key.Load(parsed, session));
             await using SnapshotSource source = new(session);
             if (path == "-" || NativeCalls.IsStandardOutput(path))
             {
-                await LocalFiles.RunAsync(() => PipeAsync(source, keys, session)).ConfigureAwait(false);
+                await LocalFiles.RunAsync(() => PipeAsync(source, keys, session));
                 return ExitCode.Ok;
             }
 
-            LoomBackupReport report = await LocalFiles
-                .RunAsync(() =>
-                    LoomBackup.SaveAsync(source, path, keys, parsed.GetValue(force), session.CancellationToken)
-                )
-                .ConfigureAwait(false);
+            LoomBackupReport report = await LocalFiles.RunAsync(() =>
+                LoomBackup.SaveAsync(source, path, keys, parsed.GetValue(force), session.CancellationToken)
+            );
             session.Progress.Clear();
             BackupText.Write(session.Data, report);
             return ExitCode.Ok;
@@ -56,9 +54,7 @@ internal static class SaveCommand
         }
 
         await using Stream output = session.Context.OpenBinaryOutput();
-        LoomBackupReport report = await LoomBackup
-            .CopyAsync(source, output, keys, session.CancellationToken)
-            .ConfigureAwait(false);
+        LoomBackupReport report = await LoomBackup.CopyAsync(source, output, keys, session.CancellationToken);
         if (session.Context.IsOutputClosed())
         {
             throw new CommandException(

@@ -35,18 +35,16 @@ internal sealed class SnapshotSource(CommandSession session) : Stream
     {
         if (call is null)
         {
-            await ReachTheNewestAsync().ConfigureAwait(false);
-            call = await session
-                .Client.StreamAsync(
-                    (invoker, options) =>
-                        new Maintenance.MaintenanceClient(invoker).Snapshot(new SnapshotRequest(), options)
-                )
-                .ConfigureAwait(false);
+            await ReachTheNewestAsync();
+            call = await session.Client.StreamAsync(
+                (invoker, options) =>
+                    new Maintenance.MaintenanceClient(invoker).Snapshot(new SnapshotRequest(), options)
+            );
         }
 
         while (blob.IsEmpty)
         {
-            if (await session.Client.NextAsync(call).ConfigureAwait(false) is not { } response)
+            if (await session.Client.NextAsync(call) is not { } response)
             {
                 session.Progress.Show("verifying the backup", null, ProgressLine.Mebibytes(received));
                 return 0;
@@ -91,9 +89,7 @@ internal sealed class SnapshotSource(CommandSession session) : Stream
     {
         try
         {
-            await session
-                .Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true })
-                .ConfigureAwait(false);
+            await session.Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true });
         }
         catch (CommandException exception) when (exception.ExitCode == ExitCode.NoQuorum)
         {

@@ -45,16 +45,18 @@ internal static class DebugCommand
             string[] stopped = [.. (parsed.GetValue(directories) ?? []).Select(Existing).Distinct()];
             RequireFree(path, parsed.GetValue(force), stopped);
             ReportArchive archive = new(now);
-            bool hasMembers = await FillAsync(archive, session, stopped, DoctorCommand.ReadWait(parsed.GetValue(wait)!))
-                .ConfigureAwait(false);
-            return await LocalFiles
-                .RunAsync(() =>
-                {
-                    archive.Save(path, parsed.GetValue(force));
-                    Tell(session.Data, path, archive);
-                    return hasMembers ? ExitCode.Ok : ExitCode.Unhealthy;
-                })
-                .ConfigureAwait(false);
+            bool hasMembers = await FillAsync(
+                archive,
+                session,
+                stopped,
+                DoctorCommand.ReadWait(parsed.GetValue(wait)!)
+            );
+            return await LocalFiles.RunAsync(() =>
+            {
+                archive.Save(path, parsed.GetValue(force));
+                Tell(session.Data, path, archive);
+                return hasMembers ? ExitCode.Ok : ExitCode.Unhealthy;
+            });
         });
         return new Command("debug", "Gather what a bug report needs") { collect };
     }
@@ -69,15 +71,13 @@ internal static class DebugCommand
     {
         if (stopped.Length == 0)
         {
-            return await OnlineReport.AddAsync(archive, session, wait).ConfigureAwait(false);
+            return await OnlineReport.AddAsync(archive, session, wait);
         }
 
         foreach (string directory in stopped)
         {
             // Verifying reads every file, and cannot be cancelled. It changes nothing, so it may be left running.
-            await Task.Run(() => DirectoryReport.Add(archive, directory))
-                .WaitAsync(session.CancellationToken)
-                .ConfigureAwait(false);
+            await Task.Run(() => DirectoryReport.Add(archive, directory)).WaitAsync(session.CancellationToken);
         }
 
         return true;

@@ -16,7 +16,7 @@ internal static class OnlineReport
     public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
     {
         using DoctorClient doctor = new(session, wait);
-        Observations seen = await doctor.ObserveAsync().ConfigureAwait(false);
+        Observations seen = await doctor.ObserveAsync();
         DoctorReport report = new(seen, Diagnosis.Of(seen));
         if (report.Exit == ExitCode.Unreachable)
         {
@@ -38,7 +38,7 @@ internal static class OnlineReport
             return false;
         }
 
-        CollectResponse? records = await RecordsAsync(archive, doctor).ConfigureAwait(false);
+        CollectResponse? records = await RecordsAsync(archive, doctor);
         foreach (ExaminedMember member in cluster.Members)
         {
             Add(archive, member, records);
@@ -51,7 +51,7 @@ internal static class OnlineReport
     {
         try
         {
-            CollectResponse records = await doctor.CollectAsync().ConfigureAwait(false);
+            CollectResponse records = await doctor.CollectAsync();
             archive.Add("events.txt", EventLines.Of(records.Events));
             if (records.EventsLeftOut > 0)
             {

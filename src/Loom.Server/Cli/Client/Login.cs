@@ -79,7 +79,7 @@ internal sealed class Login(string user, string password)
     public async Task<CallInvoker> SignAsync(CallInvoker invoker, CallOptions options, string endpoint)
     {
         string? token = tokens.TryGetValue(endpoint, out string? own) ? own : shared;
-        token ??= isAsked ? await EnterAsync(invoker, options, endpoint).ConfigureAwait(false) : null;
+        token ??= isAsked ? await EnterAsync(invoker, options, endpoint) : null;
         return token is null
             ? invoker
             : invoker.Intercept(metadata =>
@@ -93,12 +93,10 @@ internal sealed class Login(string user, string password)
     {
         try
         {
-            AuthenticateResponse response = await new Auth.AuthClient(invoker)
-                .AuthenticateAsync(
-                    new AuthenticateRequest { Name = user, Password = password },
-                    options.WithHeaders(new Metadata { { Logins.AllowLocalHeader, "true" } })
-                )
-                .ConfigureAwait(false);
+            AuthenticateResponse response = await new Auth.AuthClient(invoker).AuthenticateAsync(
+                new AuthenticateRequest { Name = user, Password = password },
+                options.WithHeaders(new Metadata { { Logins.AllowLocalHeader, "true" } })
+            );
             shared = Logins.IsLocal(response.Token) ? shared : response.Token;
             return tokens[endpoint] = response.Token;
         }

@@ -114,16 +114,16 @@ internal sealed class NodeClient : IDisposable
     )
     {
         CommandException? unreachable = null;
-        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(Answered).ConfigureAwait(false))
+        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(Answered))
         {
             AsyncServerStreamingCall<T>? begun = null;
             try
             {
                 begun = call(
-                    await InvokerAsync(channel, endpoint).ConfigureAwait(false),
+                    await InvokerAsync(channel, endpoint),
                     new CallOptions(cancellationToken: cancellationToken)
                 );
-                _ = await begun.ResponseHeadersAsync.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+                _ = await begun.ResponseHeadersAsync.WaitAsync(timeout, cancellationToken);
                 Answered = endpoint;
                 return begun;
             }
@@ -149,10 +149,7 @@ internal sealed class NodeClient : IDisposable
     {
         try
         {
-            return await stream
-                .ResponseStream.MoveNext(cancellationToken)
-                .WaitAsync(timeout, cancellationToken)
-                .ConfigureAwait(false)
+            return await stream.ResponseStream.MoveNext(cancellationToken).WaitAsync(timeout, cancellationToken)
                 ? stream.ResponseStream.Current
                 : null;
         }
@@ -235,16 +232,16 @@ internal sealed class NodeClient : IDisposable
     {
         CommandException? unreachable = null,
             stopping = null;
-        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(only: null).ConfigureAwait(false))
+        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(only: null))
         {
             try
             {
                 if (write && IsSecure(endpoint))
                 {
-                    await KnockAsync(channel, endpoint).ConfigureAwait(false);
+                    await KnockAsync(channel, endpoint);
                 }
 
-                T response = await SendAsync(call, channel, endpoint, write).ConfigureAwait(false);
+                T response = await SendAsync(call, channel, endpoint, write);
                 Answered = endpoint;
                 return response;
             }
@@ -294,11 +291,11 @@ internal sealed class NodeClient : IDisposable
     {
         while (true)
         {
-            CallInvoker invoker = await InvokerAsync(channel, endpoint).ConfigureAwait(false);
+            CallInvoker invoker = await InvokerAsync(channel, endpoint);
             try
             {
                 CallOptions options = new(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
-                return await call(invoker, options).ConfigureAwait(false);
+                return await call(invoker, options);
             }
             catch (RpcException exception) when (!write && login?.NeedsOwnToken(endpoint, exception) == true)
             {
@@ -317,7 +314,7 @@ internal sealed class NodeClient : IDisposable
         List<(string, GrpcChannel)> silent = [];
         foreach ((string Endpoint, GrpcChannel Channel) next in all)
         {
-            if (next != all[^1] && next.Endpoint != Answered && await IsSilentAsync(next.Channel).ConfigureAwait(false))
+            if (next != all[^1] && next.Endpoint != Answered && await IsSilentAsync(next.Channel))
             {
                 silent.Add(next);
             }
@@ -341,9 +338,7 @@ internal sealed class NodeClient : IDisposable
                 deadline: DateTime.UtcNow + (timeout < KnockLimit ? timeout : KnockLimit),
                 cancellationToken: cancellationToken
             );
-            await new Maintenance.MaintenanceClient(channel)
-                .StatusAsync(new StatusRequest(), options)
-                .ConfigureAwait(false);
+            await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), options);
             return false;
         }
         catch (RpcException exception)
@@ -360,7 +355,7 @@ internal sealed class NodeClient : IDisposable
     public async ValueTask<CallInvoker> InvokerAsync(GrpcChannel channel, string endpoint, CallOptions options)
     {
         CallInvoker invoker = channel.CreateCallInvoker();
-        return login is null ? invoker : await login.SignAsync(invoker, options, endpoint).ConfigureAwait(false);
+        return login is null ? invoker : await login.SignAsync(invoker, options, endpoint);
     }
 
     /// <summary>
@@ -378,9 +373,7 @@ internal sealed class NodeClient : IDisposable
         try
         {
             CallOptions options = new(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken);
-            await new Maintenance.MaintenanceClient(channel)
-                .StatusAsync(new StatusRequest(), options)
-                .ConfigureAwait(false);
+            await new Maintenance.MaintenanceClient(channel).StatusAsync(new StatusRequest(), options);
         }
         catch (RpcException exception)
             when (RpcFailure.Translate(exception, write: false, endpoint) is { ExitCode: ExitCode.Unreachable } refused)

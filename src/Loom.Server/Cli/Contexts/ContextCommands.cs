@@ -51,16 +51,15 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             string added = Checked(parsed.GetValue(name)!);
             Connection connection = ToKeep(common.Flags(parsed));
             await file.ChangeAsync(list =>
-                    list.Contexts[added] =
-                        parsed.GetValue(force) || !list.Contexts.ContainsKey(added)
-                            ? connection
-                            : throw new CommandException(
-                                ExitCode.Failure,
-                                $"the context '{added}' exists already",
-                                "write --force to replace it"
-                            )
-                )
-                .ConfigureAwait(false);
+                list.Contexts[added] =
+                    parsed.GetValue(force) || !list.Contexts.ContainsKey(added)
+                        ? connection
+                        : throw new CommandException(
+                            ExitCode.Failure,
+                            $"the context '{added}' exists already",
+                            "write --force to replace it"
+                        )
+            );
             if (connection.Password is not null)
             {
                 session.Note($"note: the password is saved as plain text in {file.Location}");
@@ -86,11 +85,10 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             }
 
             await file.ChangeAsync(list =>
-                {
-                    _ = chosen is null ? null : list.Find(chosen);
-                    list.Current = chosen;
-                })
-                .ConfigureAwait(false);
+            {
+                _ = chosen is null ? null : list.Find(chosen);
+                list.Current = chosen;
+            });
             foreach (string variable in (string[])["LOOM_CONTEXT", "LOOM_ENDPOINTS", "ETCDCTL_ENDPOINTS"])
             {
                 if (ContextChoice.Text(process.Environment[variable]) is not null)
@@ -157,13 +155,12 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             string removed = parsed.GetValue(name)!;
             bool wasCurrent = false;
             await file.ChangeAsync(list =>
-                {
-                    _ = list.Find(removed);
-                    list.Contexts.Remove(removed);
-                    wasCurrent = list.Current == removed;
-                    list.Current = wasCurrent ? null : list.Current;
-                })
-                .ConfigureAwait(false);
+            {
+                _ = list.Find(removed);
+                list.Contexts.Remove(removed);
+                wasCurrent = list.Current == removed;
+                list.Current = wasCurrent ? null : list.Current;
+            });
             if (wasCurrent)
             {
                 session.Note($"note: no context is current now, so commands go to {NodeClient.DefaultEndpoint}");

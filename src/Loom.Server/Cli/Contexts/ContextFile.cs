@@ -72,7 +72,7 @@ internal sealed class ContextFile(IDictionary environment)
             _ = OperatingSystem.IsWindows()
                 ? Directory.CreateDirectory(folder)
                 : Directory.CreateDirectory(folder, Private | UnixFileMode.UserExecute);
-            using FileStream turn = await TakeTurnAsync(path + ".lock").ConfigureAwait(false);
+            using FileStream turn = await TakeTurnAsync(path + ".lock");
             ContextList list = Read();
             change(list);
             File.Delete(path + ".part");
@@ -106,7 +106,7 @@ internal sealed class ContextFile(IDictionary environment)
             }
             catch (IOException) when (tries < LockTries && File.Exists(path))
             {
-                await Task.Delay(10).ConfigureAwait(false);
+                await Task.Delay(10);
             }
         }
     }

@@ -27,7 +27,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is too old.</exception>
     public async Task<Observations> ObserveAsync()
     {
-        ClusterReport? cluster = await GatherAsync(visits, null).ConfigureAwait(false);
+        ClusterReport? cluster = await GatherAsync(visits, null);
         if (cluster is not null && !HasLeader(cluster))
         {
             // These members may be the ones that are cut off. Only the others can say whether they work.
@@ -40,7 +40,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
                     .Where(asked.MayFollow)
                     .Select(url => new Visit(asked.Only(url, wait))),
             ];
-            cluster = await GatherAsync(followed, cluster).ConfigureAwait(false);
+            cluster = await GatherAsync(followed, cluster);
         }
 
         return cluster is null && visits.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal is { } refusal
@@ -78,13 +78,13 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
 
     private async Task<ClusterReport?> GatherAsync(Visit[] asked, ClusterReport? cluster)
     {
-        await foreach (Task<Visit> greeting in Task.WhenEach(asked.Select(GreetAsync)).ConfigureAwait(false))
+        await foreach (Task<Visit> greeting in Task.WhenEach(asked.Select(GreetAsync)))
         {
-            Visit visit = await greeting.ConfigureAwait(false);
+            Visit visit = await greeting;
             if (
                 visit.Facts.State == EndpointState.Answers
                 && Adds(visit, cluster)
-                && await ExamineAsync(visit).ConfigureAwait(false) is { } more
+                && await ExamineAsync(visit) is { } more
             )
             {
                 // A member with a leader knows who the members are now.
@@ -111,11 +111,9 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     {
         try
         {
-            GreetResponse greeting = await visit
-                .Client.ReadAsync(
-                    (invoker, call) => new Examination.ExaminationClient(invoker).GreetAsync(new GreetRequest(), call)
-                )
-                .ConfigureAwait(false);
+            GreetResponse greeting = await visit.Client.ReadAsync(
+                (invoker, call) => new Examination.ExaminationClient(invoker).GreetAsync(new GreetRequest(), call)
+            );
             visit.MemberId = $"{greeting.MemberId:x}";
             visit.Facts = new EndpointReport(
                 visit.Facts.Address,
@@ -136,15 +134,13 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     {
         try
         {
-            ExamineResponse response = await visit
-                .Client.ReadAsync(
-                    (invoker, call) =>
-                        new Examination.ExaminationClient(invoker).ExamineAsync(
-                            new ExamineRequest { WaitMilliseconds = (uint)wait.TotalMilliseconds },
-                            call.WithDeadline(DateTime.UtcNow + wait + Slack)
-                        )
-                )
-                .ConfigureAwait(false);
+            ExamineResponse response = await visit.Client.ReadAsync(
+                (invoker, call) =>
+                    new Examination.ExaminationClient(invoker).ExamineAsync(
+                        new ExamineRequest { WaitMilliseconds = (uint)wait.TotalMilliseconds },
+                        call.WithDeadline(DateTime.UtcNow + wait + Slack)
+                    )
+            );
             return ReportJson.Read(response.Facts.Span, ReportJson.Default.ClusterReport)
                 ?? throw new CommandException(
                     ExitCode.Failure,

@@ -26,7 +26,7 @@ internal static class DoctorCommand
         {
             Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
             using DoctorClient doctor = new(session, ReadWait(parsed.GetValue(wait)!));
-            Observations seen = await doctor.ObserveAsync().ConfigureAwait(false);
+            Observations seen = await doctor.ObserveAsync();
             DoctorReport report = new(seen, [.. Diagnosis.Of(seen).Where(found => !ignored.Contains(found.Check))]);
             report.Write(session.Data);
             return report.Exit;

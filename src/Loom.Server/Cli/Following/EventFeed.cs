@@ -39,12 +39,10 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
     {
         while (true)
         {
-            stream ??= await members
-                .RunAsync(OpenAsync, members.Timeout, RetryFor, cancellationToken)
-                .ConfigureAwait(false);
+            stream ??= await members.RunAsync(OpenAsync, members.Timeout, RetryFor, cancellationToken);
             try
             {
-                return position.Take(await ReceiveAsync(stream, cancellationToken).ConfigureAwait(false));
+                return position.Take(await ReceiveAsync(stream, cancellationToken));
             }
             catch (RpcException exception)
             {
@@ -53,7 +51,7 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
                 string left = members.Endpoint;
                 _ = members.Leave(exception);
                 Note($"note: the watch at {left} has ended; looking for a member to continue it");
-                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(Pause, cancellationToken);
             }
         }
     }
@@ -73,9 +71,7 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
         );
         try
         {
-            WatchResponse created = await CreateAsync(opened)
-                .WaitAsync(members.Timeout, options.CancellationToken)
-                .ConfigureAwait(false);
+            WatchResponse created = await CreateAsync(opened).WaitAsync(members.Timeout, options.CancellationToken);
             if ((cluster ??= created.Header.ClusterId) != created.Header.ClusterId)
             {
                 throw new CommandException(
@@ -87,7 +83,7 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
 
             position.Begin(created.Header.Revision);
             Note($"note: watching from revision {Next} at {members.Endpoint}");
-            await AskForProgressAsync(opened).ConfigureAwait(false);
+            await AskForProgressAsync(opened);
             return opened;
         }
         catch (TimeoutException)
@@ -105,8 +101,8 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
     private async Task<WatchResponse> CreateAsync(Stream opened)
     {
         WatchCreateRequest create = new(request) { StartRevision = position.Start, Fragment = true };
-        await Failover.SendAsync(opened.RequestStream, new() { CreateRequest = create }).ConfigureAwait(false);
-        return Check(opened, await opened.ResponseStream.MoveNext().ConfigureAwait(false));
+        await Failover.SendAsync(opened.RequestStream, new() { CreateRequest = create });
+        return Check(opened, await opened.ResponseStream.MoveNext());
     }
 
     private async Task<WatchResponse> ReceiveAsync(Stream open, CancellationToken cancellationToken)
@@ -116,11 +112,11 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
         {
             try
             {
-                return Check(open, await more.WaitAsync(ProgressPeriod, cancellationToken).ConfigureAwait(false));
+                return Check(open, await more.WaitAsync(ProgressPeriod, cancellationToken));
             }
             catch (TimeoutException)
             {
-                await AskForProgressAsync(open).ConfigureAwait(false);
+                await AskForProgressAsync(open);
             }
         }
     }

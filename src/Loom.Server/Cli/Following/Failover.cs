@@ -59,7 +59,7 @@ internal sealed class Failover(NodeClient client) : IDisposable
             {
                 try
                 {
-                    return await TryAsync(attempt, eachTry, cancellationToken).ConfigureAwait(false);
+                    return await TryAsync(attempt, eachTry, cancellationToken);
                 }
                 catch (Exception exception) when (exception is RpcException or CommandException)
                 {
@@ -87,7 +87,7 @@ internal sealed class Failover(NodeClient client) : IDisposable
                     : worst;
             }
 
-            await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, cancellationToken);
         }
     }
 
@@ -123,7 +123,7 @@ internal sealed class Failover(NodeClient client) : IDisposable
     {
         try
         {
-            await stream.WriteAsync(message).ConfigureAwait(false);
+            await stream.WriteAsync(message);
         }
         catch (Exception exception)
             when (exception is RpcException or InvalidOperationException or IOException or OperationCanceledException)
@@ -152,8 +152,8 @@ internal sealed class Failover(NodeClient client) : IDisposable
         bool hurries = wasAnswered && client.Endpoints.Count > 1 && limit > QuickConnect;
         channel ??= NodeClient.Open(Endpoint, client.Tls, hurries ? QuickConnect : limit, pings: true);
         CallOptions Options() => new(deadline: DateTime.UtcNow + limit, cancellationToken: cancellationToken);
-        CallInvoker invoker = await client.InvokerAsync(channel, Endpoint, Options()).ConfigureAwait(false);
-        T response = await attempt(invoker, Options()).ConfigureAwait(false);
+        CallInvoker invoker = await client.InvokerAsync(channel, Endpoint, Options());
+        T response = await attempt(invoker, Options());
         wasAnswered = true;
         return response;
     }

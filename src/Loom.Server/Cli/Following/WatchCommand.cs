@@ -65,16 +65,16 @@ internal sealed class WatchCommand
             // Progress is reported every second, so a quiet watch also notices that its reader has gone.
             while (left > 0 && !session.Context.IsOutputClosed())
             {
-                foreach (Event change in await ReadAsync(feed, signals.Stop).ConfigureAwait(false))
+                foreach (Event change in await ReadAsync(feed, signals.Stop))
                 {
-                    await HandleAsync(change, request.PrevKv, program, session, signals).ConfigureAwait(false);
+                    await HandleAsync(change, request.PrevKv, program, session, signals);
                     if (--left == 0)
                     {
                         break;
                     }
                 }
 
-                await session.Context.Output.FlushAsync(CancellationToken.None).ConfigureAwait(false);
+                await session.Context.Output.FlushAsync(CancellationToken.None);
             }
 
             return ExitCode.Ok;
@@ -89,7 +89,7 @@ internal sealed class WatchCommand
     {
         try
         {
-            return await feed.ReadAsync(stop).ConfigureAwait(false);
+            return await feed.ReadAsync(stop);
         }
         catch (HistoryGoneException gone)
         {
@@ -122,7 +122,7 @@ internal sealed class WatchCommand
         signals.Stop.ThrowIfCancellationRequested();
         if (program is not null)
         {
-            await RunAsync(program, change, session, signals).ConfigureAwait(false);
+            await RunAsync(program, change, session, signals);
         }
         else if (session.Data.IsJson)
         {
@@ -150,7 +150,7 @@ internal sealed class WatchCommand
         using ChildProcess child = signals.Start(() =>
             ChildProcess.Start(program, variables, change.Kv.Value.Memory, session.Context)
         );
-        int code = await child.Exited.ConfigureAwait(false);
+        int code = await child.Exited;
         signals.Stop.ThrowIfCancellationRequested();
         if (code != 0)
         {

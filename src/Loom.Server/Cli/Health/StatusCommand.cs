@@ -23,7 +23,7 @@ internal static class StatusCommand
         );
         common.SetAction(command, async (_, session) =>
         {
-            StatusSurvey survey = await StatusSurvey.TakeAsync(session).ConfigureAwait(false);
+            StatusSurvey survey = await StatusSurvey.TakeAsync(session);
             ClusterSummary summary = survey.Summarize();
             Write(session, survey, summary);
             return survey.Responses.Any(own => own.Failure.Length > 0) ? ExitCode.Unhealthy
@@ -38,11 +38,9 @@ internal static class StatusCommand
     {
         try
         {
-            return await session
-                .Client.ReadAsync(
-                    (invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new ClusterStatusRequest(), call)
-                )
-                .ConfigureAwait(false);
+            return await session.Client.ReadAsync(
+                (invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new ClusterStatusRequest(), call)
+            );
         }
         catch (CommandException exception) when (exception.IsUnimplemented)
         {
@@ -59,10 +57,7 @@ internal static class StatusCommand
         ClusterMember member,
         ClusterStatusResponse first,
         CommandSession session
-    ) =>
-        member.Id == first.MemberId
-            ? first
-            : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session).ConfigureAwait(false);
+    ) => member.Id == first.MemberId ? first : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session);
 
     /// <summary>Tries the addresses of one member in turn. Null: that member answers at none.</summary>
     internal static async Task<ClusterStatusResponse?> AskAsync(
@@ -77,9 +72,9 @@ internal static class StatusCommand
             try
             {
                 using NodeClient client = session.Client.Only(url, MemberTimeout);
-                ClusterStatusResponse own = await client
-                    .ReadAsync((invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new(), call))
-                    .ConfigureAwait(false);
+                ClusterStatusResponse own = await client.ReadAsync(
+                    (invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new(), call)
+                );
 
                 // Behind a wrong or shared address another member may answer: its figures are not this one's.
                 if (own.MemberId == member && own.ClusterId == cluster)

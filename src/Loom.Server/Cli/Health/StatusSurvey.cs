@@ -52,21 +52,20 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
 
     public static async Task<StatusSurvey> TakeAsync(CommandSession session)
     {
-        ClusterStatusResponse first = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
-        StatusRow[] rows = await CallAllAsync(first, [new(new() { Id = first.MemberId }, first)], session)
-            .ConfigureAwait(false);
+        ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
+        StatusRow[] rows = await CallAllAsync(first, [new(new() { Id = first.MemberId }, first)], session);
         ClusterStatusResponse newest = NewestOf(rows, first);
         if (newest != first)
         {
             // The first one may be cut off: then it does not know who votes now, and who is missing.
-            rows = await CallAllAsync(newest, rows, session).ConfigureAwait(false);
+            rows = await CallAllAsync(newest, rows, session);
         }
 
         StatusSurvey survey = new(newest, rows, newest.CommitIndex);
         for (int i = 0; i < MostPauses && survey.HasQuorum && survey.Rows.Any(survey.Lags); i++)
         {
-            await Task.Delay(Pause, session.CancellationToken).ConfigureAwait(false);
-            survey = await survey.RefreshAsync(first.MemberId, session).ConfigureAwait(false);
+            await Task.Delay(Pause, session.CancellationToken);
+            survey = await survey.RefreshAsync(first.MemberId, session);
         }
 
         return survey;
@@ -109,10 +108,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
                     asked.FirstOrDefault(row => row.Member.Id == member.Id) is { } known
                     && (known.Own is not null || known.Member.ClientUrls.Equals(member.ClientUrls))
                         ? new StatusRow(member, known.Own)
-                        : new StatusRow(
-                            member,
-                            await StatusCommand.OwnAsync(member, told, session).ConfigureAwait(false)
-                        )
+                        : new StatusRow(member, await StatusCommand.OwnAsync(member, told, session))
                 )
         );
 
@@ -131,22 +127,19 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
         this with
         {
             Rows = await Task.WhenAll(
-                    Rows.Select(async row =>
-                        row.Own is not null
-                        && await StatusCommand
-                            .AskAsync(
-                                row.Member.Id,
-                                Newest.ClusterId,
-                                row.Member.Id == first ? [session.Client.Answered!] : row.Member.ClientUrls,
-                                session
-                            )
-                            .ConfigureAwait(false)
-                            is { } again
-                            ? new StatusRow(row.Member, again)
-                            : row
+                Rows.Select(async row =>
+                    row.Own is not null
+                    && await StatusCommand.AskAsync(
+                        row.Member.Id,
+                        Newest.ClusterId,
+                        row.Member.Id == first ? [session.Client.Answered!] : row.Member.ClientUrls,
+                        session
                     )
+                        is { } again
+                        ? new StatusRow(row.Member, again)
+                        : row
                 )
-                .ConfigureAwait(false),
+            ),
         };
 
     private MemberCondition ConditionOf(StatusRow row) =>

@@ -54,13 +54,10 @@ internal static class AuditCommand
 
     private static async Task<int> RunAsync(CommandSession session, TextWriter output, ReadAuditRequest request)
     {
-        using AsyncServerStreamingCall<ReadAuditResponse> stream = await session
-            .Client.StreamAsync((invoker, options) => new Audit.AuditClient(invoker).Read(request, options))
-            .ConfigureAwait(false);
-        while (
-            !session.Context.IsOutputClosed()
-            && await session.Client.NextAsync(stream).ConfigureAwait(false) is { } response
-        )
+        using AsyncServerStreamingCall<ReadAuditResponse> stream = await session.Client.StreamAsync(
+            (invoker, options) => new Audit.AuditClient(invoker).Read(request, options)
+        );
+        while (!session.Context.IsOutputClosed() && await session.Client.NextAsync(stream) is { } response)
         {
             foreach (AuditEntry record in response.Records)
             {
@@ -74,7 +71,7 @@ internal static class AuditCommand
                 }
             }
 
-            await output.FlushAsync(CancellationToken.None).ConfigureAwait(false);
+            await output.FlushAsync(CancellationToken.None);
         }
 
         return ExitCode.Ok;

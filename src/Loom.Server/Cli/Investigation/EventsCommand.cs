@@ -23,9 +23,9 @@ internal static class EventsCommand
         common.SetAction(command, async (parsed, session) =>
         {
             ListEventsRequest request = new() { SinceMicros = SinceOption.Parse(parsed.GetValue(since)!) };
-            ListEventsResponse found = await session
-                .Client.ReadAsync((invoker, options) => new Events.EventsClient(invoker).ListAsync(request, options))
-                .ConfigureAwait(false);
+            ListEventsResponse found = await session.Client.ReadAsync(
+                (invoker, options) => new Events.EventsClient(invoker).ListAsync(request, options)
+            );
             Write(session, found.Events);
             return ExitCode.Ok;
         });

@@ -30,9 +30,9 @@ internal static class WhyCommand
         {
             string period = parsed.GetValue(since)!;
             SlowestWritesRequest request = Request(parsed.GetValue(limit), period);
-            SlowestWritesResponse slow = await session
-                .Client.ReadAsync((invoker, options) => new Writes.WritesClient(invoker).SlowestAsync(request, options))
-                .ConfigureAwait(false);
+            SlowestWritesResponse slow = await session.Client.ReadAsync(
+                (invoker, options) => new Writes.WritesClient(invoker).SlowestAsync(request, options)
+            );
             if (session.Data.IsJson)
             {
                 session.Data.Json(new WhyOutput(slow.Writes.Select(SlowWriteOutput.Of), slow.Problems));

@@ -51,13 +51,12 @@ internal static class JobCommands
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
             List<JobInfo> jobs = [];
-            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)).ConfigureAwait(false))
+            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)))
             {
                 jobs.AddRange(
                     await each.ListAsync(parsed.GetValue(state), session.CancellationToken)
                         .Take(most + 1 - jobs.Count)
                         .ToListAsync()
-                        .ConfigureAwait(false)
                 );
             }
 
@@ -84,8 +83,7 @@ internal static class JobCommands
         OnJob(
             common,
             new("show", "Show a job with its payload, progress and last error; exit code 3 when it is unknown"),
-            async (session, queue, id) =>
-                JobTable.Write(session.Data, await RequireAsync(session, queue, id).ConfigureAwait(false))
+            async (session, queue, id) => JobTable.Write(session.Data, await RequireAsync(session, queue, id))
         );
 
     private static Command Change(
@@ -95,9 +93,9 @@ internal static class JobCommands
         string fix
     ) => OnJob(common, command, async (session, queue, id) =>
         {
-            if (!await change(queue, id, session.CancellationToken).ConfigureAwait(false))
+            if (!await change(queue, id, session.CancellationToken))
             {
-                JobDetails job = await RequireAsync(session, queue, id).ConfigureAwait(false);
+                JobDetails job = await RequireAsync(session, queue, id);
                 throw new CommandException(
                     ExitCode.CompareFailed,
                     $"the job {id} is {JobTable.Text(job.Info.State)}, and nothing was changed",
@@ -122,10 +120,9 @@ internal static class JobCommands
         common.SetAction(command, async (parsed, session) =>
         {
             List<(string, JobSchedule)> all = [];
-            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)).ConfigureAwait(false))
+            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)))
             {
-                IReadOnlyList<JobSchedule> own = await each.ListSchedulesAsync(session.CancellationToken)
-                    .ConfigureAwait(false);
+                IReadOnlyList<JobSchedule> own = await each.ListSchedulesAsync(session.CancellationToken);
                 all.AddRange(own.Select(schedule => (each.Name, schedule)));
             }
 
@@ -149,8 +146,7 @@ internal static class JobCommands
         {
             try
             {
-                await action(session, Queue(session, parsed.GetRequiredValue(queue)), parsed.GetRequiredValue(id))
-                    .ConfigureAwait(false);
+                await action(session, Queue(session, parsed.GetRequiredValue(queue)), parsed.GetRequiredValue(id));
                 return ExitCode.Ok;
             }
             catch (ArgumentException exception) when (exception.ParamName == "id")
@@ -169,7 +165,7 @@ internal static class JobCommands
         new("queue") { Arity = ArgumentArity.ZeroOrOne, Description = "only this queue" };
 
     private static async Task<JobDetails> RequireAsync(CommandSession session, LoomJobs queue, string id) =>
-        await queue.GetAsync(id, session.CancellationToken).ConfigureAwait(false)
+        await queue.GetAsync(id, session.CancellationToken)
         ?? throw new CommandException(
             ExitCode.NotFound,
             $"the queue {queue.Name} has no job {id}",
@@ -180,7 +176,7 @@ internal static class JobCommands
     {
         IReadOnlyList<string> names = only is not null
             ? [only]
-            : await LoomJobs.NamesAsync(Runner(session), session.CancellationToken).ConfigureAwait(false);
+            : await LoomJobs.NamesAsync(Runner(session), session.CancellationToken);
         return [.. names.Select(name => Queue(session, name))];
     }
 
@@ -212,6 +208,6 @@ internal static class JobCommands
             Task<Wire.TxnResponse> response = transaction.IsReadOnly
                 ? session.Client.ReadAsync(Call)
                 : session.Client.WriteAsync(Call);
-            return ClientTranslation.Result(await response.ConfigureAwait(false));
+            return ClientTranslation.Result(await response);
         };
 }

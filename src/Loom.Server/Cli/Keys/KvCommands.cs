@@ -17,9 +17,9 @@ internal static class KvCommands
         common.SetAction(command, async (parsed, session) =>
         {
             PutRequest request = options.Request(parsed, () => session.ReadInput());
-            PutResponse response = await session
-                .Client.WriteAsync((invoker, call) => new KV.KVClient(invoker).PutAsync(request, call))
-                .ConfigureAwait(false);
+            PutResponse response = await session.Client.WriteAsync(
+                (invoker, call) => new KV.KVClient(invoker).PutAsync(request, call)
+            );
             if (session.Data.IsJson)
             {
                 session.Data.Json(new PutOutput(response.Header.Revision, PairOutput.OrNull(response.PrevKv)));
@@ -52,7 +52,7 @@ internal static class KvCommands
         common.SetAction(command, async (parsed, session) =>
         {
             RangeRequest request = options.Request(parsed);
-            RangeResponse response = await session.Client.RangeAsync(request).ConfigureAwait(false);
+            RangeResponse response = await session.Client.RangeAsync(request);
             WriteRange(session.Data, request, response, parsed.GetValue(valueOnly));
             if (request.RangeEnd.IsEmpty && response.Count == 0 && !request.CountOnly)
             {
@@ -73,9 +73,9 @@ internal static class KvCommands
         common.SetAction(command, async (parsed, session) =>
         {
             DeleteRangeRequest request = options.Request(parsed);
-            DeleteRangeResponse response = await session
-                .Client.WriteAsync((invoker, call) => new KV.KVClient(invoker).DeleteRangeAsync(request, call))
-                .ConfigureAwait(false);
+            DeleteRangeResponse response = await session.Client.WriteAsync(
+                (invoker, call) => new KV.KVClient(invoker).DeleteRangeAsync(request, call)
+            );
             if (session.Data.IsJson)
             {
                 session.Data.Json(

@@ -30,9 +30,9 @@ internal static class TxnCommand
         common.SetAction(command, async (_, session) =>
         {
             TxnRequest request = TxnText.Parse(Encoding.UTF8.GetString(session.ReadInput()), ParseOperation);
-            TxnResponse response = await session
-                .Client.WriteAsync((invoker, call) => new KV.KVClient(invoker).TxnAsync(request, call))
-                .ConfigureAwait(false);
+            TxnResponse response = await session.Client.WriteAsync(
+                (invoker, call) => new KV.KVClient(invoker).TxnAsync(request, call)
+            );
             Write(session.Data, request, response);
             return response.Succeeded ? ExitCode.Ok : ExitCode.CompareFailed;
         });

@@ -34,9 +34,9 @@ internal static class LeaseCommands
             {
                 TTL = OptionValues.Seconds("the time to live", parsed.GetValue(time)!),
             };
-            LeaseGrantResponse lease = await session
-                .Client.WriteAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call))
-                .ConfigureAwait(false);
+            LeaseGrantResponse lease = await session.Client.WriteAsync(
+                (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call)
+            );
             string id = LeaseKeeper.Text(lease.ID);
             Write(session.Data, id, new LeaseOutput(id, lease.TTL));
             return ExitCode.Ok;
@@ -46,11 +46,9 @@ internal static class LeaseCommands
 
     private static async Task RevokeAsync(ParseResult parsed, CommandSession session, long id)
     {
-        LeaseRevokeResponse response = await session
-            .Client.WriteAsync(
-                (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call)
-            )
-            .ConfigureAwait(false);
+        LeaseRevokeResponse response = await session.Client.WriteAsync(
+            (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call)
+        );
         long revision = response.Header.Revision;
         Write(session.Data, $"OK\t{revision}", new RevokeOutput(LeaseKeeper.Text(id), revision));
     }
@@ -62,15 +60,13 @@ internal static class LeaseCommands
         common.SetAction(command, async (parsed, session) =>
         {
             int most = (int)Math.Min(OptionValues.Positive(parsed, limit) ?? 1000, int.MaxValue);
-            LeaseLeasesResponse all = await session
-                .Client.ReadAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseLeasesAsync(new(), call))
-                .ConfigureAwait(false);
+            LeaseLeasesResponse all = await session.Client.ReadAsync(
+                (invoker, call) => new Lease.LeaseClient(invoker).LeaseLeasesAsync(new(), call)
+            );
             List<LeaseTimeToLiveResponse> leases = [];
             foreach (long[] ids in all.Leases.Select(lease => lease.ID).Order().Take(most).Chunk(CallsAtOnce))
             {
-                leases.AddRange(
-                    await Task.WhenAll(ids.Select(id => AskAsync(session, id, false))).ConfigureAwait(false)
-                );
+                leases.AddRange(await Task.WhenAll(ids.Select(id => AskAsync(session, id, false))));
             }
 
             // Some have ended meanwhile.
@@ -94,7 +90,7 @@ internal static class LeaseCommands
 
     private static async Task ShowAsync(ParseResult parsed, CommandSession session, long id)
     {
-        LeaseTimeToLiveResponse lease = await AskAsync(session, id, keys: true).ConfigureAwait(false);
+        LeaseTimeToLiveResponse lease = await AskAsync(session, id, keys: true);
         if (lease.TTL < 0)
         {
             throw LeaseKeeper.NotFound(id);
@@ -130,11 +126,11 @@ internal static class LeaseCommands
         {
             using Failover members = new(session.Client);
             LeaseKeeper keeper = new(members, id);
-            await keeper.RenewAsync(members.Timeout, session.CancellationToken).ConfigureAwait(false);
+            await keeper.RenewAsync(members.Timeout, session.CancellationToken);
             Renewed();
             if (!parsed.GetValue(once))
             {
-                await keeper.KeepAsync(Renewed, session.CancellationToken).ConfigureAwait(false);
+                await keeper.KeepAsync(Renewed, session.CancellationToken);
             }
 
             void Renewed()
@@ -160,7 +156,7 @@ internal static class LeaseCommands
         command.Arguments.Add(id);
         common.SetAction(command, async (parsed, session) =>
         {
-            await action(parsed, session, KvOptions.Put.LeaseOf(parsed.GetValue(id))).ConfigureAwait(false);
+            await action(parsed, session, KvOptions.Put.LeaseOf(parsed.GetValue(id)));
             return ExitCode.Ok;
         });
         return command;

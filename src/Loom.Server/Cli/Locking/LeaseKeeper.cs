@@ -50,9 +50,7 @@ internal sealed class LeaseKeeper(Failover members, long id)
         // A member that hangs must leave time to ask the others.
         TimeSpan eachTry =
             seconds == 0 ? members.Timeout : Shorter(Interval > ShortestTry ? Interval : ShortestTry, members.Timeout);
-        (long sent, long granted) = await members
-            .RunAsync(TryAsync, eachTry, timeout, cancellationToken)
-            .ConfigureAwait(false);
+        (long sent, long granted) = await members.RunAsync(TryAsync, eachTry, timeout, cancellationToken);
         Volatile.Write(ref seconds, granted > 0 ? granted : throw NotFound(id));
         Volatile.Write(ref confirmedAt, sent);
     }
@@ -63,8 +61,8 @@ internal sealed class LeaseKeeper(Failover members, long id)
         while (true)
         {
             TimeSpan pause = Interval - Age;
-            await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, cancellationToken).ConfigureAwait(false);
-            await RenewAsync(TimeToLive + Failover.DefaultRetryFor, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, cancellationToken);
+            await RenewAsync(TimeToLive + Failover.DefaultRetryFor, cancellationToken);
             renewed();
         }
     }
@@ -77,8 +75,8 @@ internal sealed class LeaseKeeper(Failover members, long id)
         using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call = new Lease.LeaseClient(
             invoker
         ).LeaseKeepAlive(options);
-        await Failover.SendAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = id }).ConfigureAwait(false);
-        return await call.ResponseStream.MoveNext().ConfigureAwait(false)
+        await Failover.SendAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = id });
+        return await call.ResponseStream.MoveNext()
             ? (sent, call.ResponseStream.Current.TTL)
             : throw new RpcException(new Status(StatusCode.Unavailable, "the member did not renew the lease"));
     }

@@ -36,13 +36,11 @@ internal sealed class LockClaim(Failover members, string name)
         try
         {
             LeaseGrantRequest request = new() { ID = LeaseId, TTL = seconds };
-            await members
-                .CallAsync(
-                    (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call),
-                    members.Timeout,
-                    cancellationToken
-                )
-                .ConfigureAwait(false);
+            await members.CallAsync(
+                (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call),
+                members.Timeout,
+                cancellationToken
+            );
         }
         catch (CommandException exception) when (exception.Code == "LOOM1030")
         {
@@ -54,21 +52,20 @@ internal sealed class LockClaim(Failover members, string name)
     {
         RequestOp read = new() { RequestRange = new RangeRequest { Key = Key } };
         TxnResponse entered = await TransactAsync(
-                new TxnRequest
+            new TxnRequest
+            {
+                Compare = { CreatedAt(0) },
+                Success =
                 {
-                    Compare = { CreatedAt(0) },
-                    Success =
+                    new RequestOp
                     {
-                        new RequestOp
-                        {
-                            RequestPut = new PutRequest { Key = Key, Lease = LeaseId },
-                        },
+                        RequestPut = new PutRequest { Key = Key, Lease = LeaseId },
                     },
-                    Failure = { read },
                 },
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+                Failure = { read },
+            },
+            cancellationToken
+        );
         Revision = entered.Succeeded
             ? entered.Header.Revision
             : entered.Responses[0].ResponseRange.Kvs[0].CreateRevision;
@@ -90,14 +87,13 @@ internal sealed class LockClaim(Failover members, string name)
             KeysOnly = true,
         };
         TxnResponse response = await TransactAsync(
-                new TxnRequest
-                {
-                    Compare = { CreatedAt(Revision) },
-                    Success = { new RequestOp { RequestRange = earlier } },
-                },
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+            new TxnRequest
+            {
+                Compare = { CreatedAt(Revision) },
+                Success = { new RequestOp { RequestRange = earlier } },
+            },
+            cancellationToken
+        );
         SeenAt = response.Succeeded
             ? response.Header.Revision
             : throw new CommandException(
@@ -114,7 +110,7 @@ internal sealed class LockClaim(Failover members, string name)
         using EventFeed feed = new(members, new WatchCreateRequest { Key = key, StartRevision = SeenAt + 1 });
         try
         {
-            while ((await feed.ReadAsync(cancellationToken).ConfigureAwait(false)).All(EventText.IsPut)) { }
+            while ((await feed.ReadAsync(cancellationToken)).All(EventText.IsPut)) { }
         }
         catch (HistoryGoneException)
         {
@@ -129,8 +125,8 @@ internal sealed class LockClaim(Failover members, string name)
         {
             try
             {
-                await WaitForDeleteAsync(Key, cancellationToken).ConfigureAwait(false);
-                await FindEarlierAsync(cancellationToken).ConfigureAwait(false);
+                await WaitForDeleteAsync(Key, cancellationToken);
+                await FindEarlierAsync(cancellationToken);
             }
             catch (CommandException exception) when (exception.ExitCode == ExitCode.LockLost)
             {
@@ -138,7 +134,7 @@ internal sealed class LockClaim(Failover members, string name)
             }
             catch (CommandException)
             {
-                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(Pause, cancellationToken);
             }
         }
     }
@@ -148,13 +144,11 @@ internal sealed class LockClaim(Failover members, string name)
     {
         try
         {
-            await members
-                .CallAsync(
-                    (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = LeaseId }, call),
-                    TimeSpan.Zero,
-                    CancellationToken.None
-                )
-                .ConfigureAwait(false);
+            await members.CallAsync(
+                (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = LeaseId }, call),
+                TimeSpan.Zero,
+                CancellationToken.None
+            );
             return true;
         }
         catch (CommandException exception)

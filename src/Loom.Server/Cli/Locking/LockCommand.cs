@@ -52,7 +52,7 @@ internal static class LockCommand
 
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
             using LockRun run = new(session, own[0], program);
-            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : timeout).ConfigureAwait(false);
+            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : timeout);
         });
         return command;
     }

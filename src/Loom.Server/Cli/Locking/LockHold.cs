@@ -42,7 +42,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
                 return loss;
             }
 
-            await Task.WhenAny(work, keyGone, Task.Delay(PollInterval)).ConfigureAwait(false);
+            await Task.WhenAny(work, keyGone, Task.Delay(PollInterval));
         }
     }
 
@@ -61,7 +61,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
 
         while (HasTime() && family.Lives)
         {
-            await Task.Delay(PollInterval).ConfigureAwait(false);
+            await Task.Delay(PollInterval);
         }
 
         // Again and again, because a process may start another one just before it is killed.
@@ -73,7 +73,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
                 return true;
             }
 
-            await Task.Delay(PollInterval / 5).ConfigureAwait(false);
+            await Task.Delay(PollInterval / 5);
         }
 
         return !family.Lives;

@@ -40,17 +40,17 @@ internal sealed class LockRun : IDisposable
     {
         try
         {
-            await claim.GrantAsync(seconds, signals.Stop).ConfigureAwait(false);
+            await claim.GrantAsync(seconds, signals.Stop);
             using Failover renewing = members.Fork();
             try
             {
-                return await RunAsync(new LeaseKeeper(renewing, claim.LeaseId), timeout).ConfigureAwait(false);
+                return await RunAsync(new LeaseKeeper(renewing, claim.LeaseId), timeout);
             }
             finally
             {
-                await over.CancelAsync().ConfigureAwait(false);
+                await over.CancelAsync();
                 await Task.WhenAll(keeping, keyGone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (!mayRelease || !await claim.ReleaseAsync().ConfigureAwait(false))
+                if (!mayRelease || !await claim.ReleaseAsync())
                 {
                     session.Note($"note: the lock {name} was not released; it is free when its lease ends");
                 }
@@ -74,23 +74,21 @@ internal sealed class LockRun : IDisposable
         using ProcessFamily? family = program is null
             ? null
             : new ProcessFamily(session.Context, $"{LeaseVariable}={LeaseKeeper.Text(claim.LeaseId)}");
-        await lease.RenewAsync(members.Timeout, signals.Stop).ConfigureAwait(false);
+        await lease.RenewAsync(members.Timeout, signals.Stop);
         keeping = lease.KeepAsync(static () => { }, over.Token);
-        await claim.EnterAsync(signals.Stop).ConfigureAwait(false);
-        await WaitForTurnAsync(lease, timeout).ConfigureAwait(false);
+        await claim.EnterAsync(signals.Stop);
+        await WaitForTurnAsync(lease, timeout);
 
         long wonAt = claim.SeenAt;
         keyGone = claim.WaitForLossAsync(over.Token);
         LockHold hold = new(() => lease.Used, keeping, keyGone);
-        return family is null
-            ? await HoldAsync(hold).ConfigureAwait(false)
-            : await RunCommandAsync(hold, family, wonAt).ConfigureAwait(false);
+        return family is null ? await HoldAsync(hold) : await RunCommandAsync(hold, family, wonAt);
     }
 
     private async Task WaitForTurnAsync(LeaseKeeper lease, TimeSpan? timeout)
     {
         using CancellationTokenSource waiting = CancellationTokenSource.CreateLinkedTokenSource(signals.Stop);
-        ByteString? earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
+        ByteString? earlier = await claim.FindEarlierAsync(waiting.Token);
         if (earlier is not null && timeout == TimeSpan.Zero)
         {
             throw Busy($"the lock {name} has another holder");
@@ -111,8 +109,8 @@ internal sealed class LockRun : IDisposable
                     keeping.IsCompleted ? keeping
                     : earlier is null ? Task.Delay(100, waiting.Token)
                     : claim.WaitForDeleteAsync(earlier, waiting.Token)
-                ).ConfigureAwait(false);
-                earlier = await claim.FindEarlierAsync(waiting.Token).ConfigureAwait(false);
+                );
+                earlier = await claim.FindEarlierAsync(waiting.Token);
             }
         }
         catch (OperationCanceledException) when (!signals.Stop.IsCancellationRequested)
@@ -132,8 +130,8 @@ internal sealed class LockRun : IDisposable
             session.Data.Line($"{claim.KeyText}\t{claim.Revision}");
         }
 
-        await session.Context.Output.FlushAsync(CancellationToken.None).ConfigureAwait(false);
-        return await hold.WaitAsync(Task.Delay(Timeout.Infinite, signals.Stop)).ConfigureAwait(false) is { } loss
+        await session.Context.Output.FlushAsync(CancellationToken.None);
+        return await hold.WaitAsync(Task.Delay(Timeout.Infinite, signals.Stop)) is { } loss
             ? throw Lost(loss, "stop the work that needs the lock")
             : ExitCode.Ok;
     }
@@ -155,19 +153,18 @@ internal sealed class LockRun : IDisposable
         );
         mayRelease = false;
         family.Begin(child);
-        string? loss = await hold.WaitAsync(child.Exited).ConfigureAwait(false);
+        string? loss = await hold.WaitAsync(child.Exited);
 
         // A command that ends by itself may leave a daemon behind on purpose. One that was interrupted leaves work.
-        bool isFinished =
-            loss is null && !signals.Stop.IsCancellationRequested && await child.Exited.ConfigureAwait(false) <= 128;
-        mayRelease = isFinished || await hold.StopAsync(family).ConfigureAwait(false);
+        bool isFinished = loss is null && !signals.Stop.IsCancellationRequested && await child.Exited <= 128;
+        mayRelease = isFinished || await hold.StopAsync(family);
         return !mayRelease
                 ? throw Lost(
                     loss ?? "its command was interrupted",
                     $"a process of {program!.Name} could not be killed, and runs without the lock; stop it now"
                 )
             : loss is not null ? throw Lost(loss, $"{program!.Name} was stopped; check what it left unfinished")
-            : await child.Exited.ConfigureAwait(false);
+            : await child.Exited;
     }
 
     private CommandException Lost(string why, string fix) =>

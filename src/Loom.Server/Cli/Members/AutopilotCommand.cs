@@ -16,9 +16,9 @@ internal static class AutopilotCommand
         );
         common.SetAction(command, async (_, session) =>
         {
-            ClusterStatusResponse first = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
+            ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
             ClusterStatusResponse? leader = first.Members.FirstOrDefault(m => m.Id == first.LeaderId) is { } member
-                ? await StatusCommand.OwnAsync(member, first, session).ConfigureAwait(false)
+                ? await StatusCommand.OwnAsync(member, first, session)
                 : null;
             if (leader is not { Autopilot.Length: > 0 })
             {

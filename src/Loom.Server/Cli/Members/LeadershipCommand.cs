@@ -16,11 +16,11 @@ internal static class LeadershipCommand
         Command command = new("transfer-leadership", "Make another voter the leader") { named };
         common.SetAction(command, async (parsed, session) =>
         {
-            ClusterStatusResponse status = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
+            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
             ClusterMember next = new KnownNames(status.Members).Find(parsed.GetValue(named)!);
             if (next.Id != status.LeaderId)
             {
-                await TransferAsync(session, EndpointsOfLeader(session, status), next.Id).ConfigureAwait(false);
+                await TransferAsync(session, EndpointsOfLeader(session, status), next.Id);
             }
 
             MemberTable.Write(session.Data, [next]);
@@ -33,12 +33,10 @@ internal static class LeadershipCommand
     private static async Task TransferAsync(CommandSession session, string[] endpoints, ulong next)
     {
         using NodeClient leader = session.Client.At(endpoints);
-        await leader
-            .WriteAsync(
-                (invoker, call) =>
-                    new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next }, call)
-            )
-            .ConfigureAwait(false);
+        await leader.WriteAsync(
+            (invoker, call) =>
+                new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next }, call)
+        );
     }
 
     private static string[] EndpointsOfLeader(CommandSession session, ClusterStatusResponse status) =>

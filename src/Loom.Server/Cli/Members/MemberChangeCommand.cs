@@ -45,18 +45,16 @@ internal sealed class MemberChangeCommand
         Func<ParseResult, string?>? awaited = null
     ) => common.SetAction(command, async (parsed, session) =>
         {
-            ClusterStatusResponse before = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
+            ClusterStatusResponse before = await StatusCommand.FirstAsync(session);
             ChangeMembersRequest request = new()
             {
                 AcceptRisk = parsed.GetValue(risk)!,
                 DryRun = parsed.GetValue(dryRun),
             };
             request.Changes.AddRange(changes(parsed, new KnownNames(before.Members)));
-            ChangeMembersResponse after = await session
-                .Client.WriteAsync(
-                    (invoker, call) => new Cluster.ClusterClient(invoker).ChangeMembersAsync(request, call)
-                )
-                .ConfigureAwait(false);
+            ChangeMembersResponse after = await session.Client.WriteAsync(
+                (invoker, call) => new Cluster.ClusterClient(invoker).ChangeMembersAsync(request, call)
+            );
             MemberTable.Write(session.Data, after.Members);
             session.Note($"note: {after.Placement}");
             if (Later(after.Members, before.PlacementGoal) is { } later)
@@ -75,8 +73,8 @@ internal sealed class MemberChangeCommand
 
             if (!request.DryRun && awaited?.Invoke(parsed) is { } name)
             {
-                await session.Context.Output.FlushAsync(session.CancellationToken).ConfigureAwait(false);
-                await new MemberWait(session, name).RunAsync(MemberWait.DefaultLimit).ConfigureAwait(false);
+                await session.Context.Output.FlushAsync(session.CancellationToken);
+                await new MemberWait(session, name).RunAsync(MemberWait.DefaultLimit);
                 session.Note($"note: {name} has caught up");
             }
 

@@ -46,7 +46,7 @@ internal static class MemberCommands
         Command list = new("list", "List the members: id, name, datacenter, role, URLs");
         common.SetAction(list, async (_, session) =>
         {
-            ClusterStatusResponse status = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
+            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
             MemberTable.Write(session.Data, status.Members);
             return ExitCode.Ok;
         });

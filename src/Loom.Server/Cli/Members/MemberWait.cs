@@ -31,9 +31,9 @@ internal sealed class MemberWait(CommandSession session, string name)
         };
         common.SetAction(command, async (parsed, session) =>
         {
-            ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!)
-                .RunAsync(OptionValues.Duration(parsed, limit) ?? DefaultLimit)
-                .ConfigureAwait(false);
+            ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!).RunAsync(
+                OptionValues.Duration(parsed, limit) ?? DefaultLimit
+            );
             MemberTable.Write(session.Data, [ready]);
             return ExitCode.Ok;
         });
@@ -48,7 +48,7 @@ internal sealed class MemberWait(CommandSession session, string name)
         {
             try
             {
-                if (await LookAsync().ConfigureAwait(false) is { } ready)
+                if (await LookAsync() is { } ready)
                 {
                     session.Progress.Clear();
                     return ready;
@@ -73,16 +73,16 @@ internal sealed class MemberWait(CommandSession session, string name)
                 );
             }
 
-            await Task.Delay(Pause, session.CancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, session.CancellationToken);
         }
     }
 
     /// <summary>The member, if it is ready.</summary>
     private async Task<ClusterMember?> LookAsync()
     {
-        ClusterStatusResponse first = await StatusCommand.FirstAsync(session).ConfigureAwait(false);
+        ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
         ClusterStatusResponse? leader = first.Members.FirstOrDefault(m => m.Id == first.LeaderId) is { } leading
-            ? await StatusCommand.OwnAsync(leading, first, session).ConfigureAwait(false)
+            ? await StatusCommand.OwnAsync(leading, first, session)
             : null;
 
         // An embedded leader has no client port. Then the first member's word must do.
@@ -101,7 +101,7 @@ internal sealed class MemberWait(CommandSession session, string name)
         }
 
         target ??= view.CommitIndex;
-        ClusterStatusResponse? own = await StatusCommand.OwnAsync(member, view, session).ConfigureAwait(false);
+        ClusterStatusResponse? own = await StatusCommand.OwnAsync(member, view, session);
         if (own is null && leader is null && member is { Role: "voter", Missing: false } && named.Length == 1)
         {
             // Neither has a client port. The leader tells the others which voters are behind.

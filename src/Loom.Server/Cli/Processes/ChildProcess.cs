@@ -123,9 +123,9 @@ internal sealed class ChildProcess : IDisposable
     {
         try
         {
-            await using (input.ConfigureAwait(false))
+            await using (input)
             {
-                await input.WriteAsync(bytes).ConfigureAwait(false);
+                await input.WriteAsync(bytes);
             }
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException)
@@ -136,7 +136,7 @@ internal sealed class ChildProcess : IDisposable
 
     private async Task<int> WaitAsync()
     {
-        await process.WaitForExitAsync().ConfigureAwait(false);
+        await process.WaitForExitAsync();
         return process.ExitCode;
     }
 }

@@ -72,16 +72,16 @@ internal sealed class RecoverCommand
     {
         string[] paths = parsed.GetValue(sources)!;
         string[] directories = [.. paths.Where(Directory.Exists)];
-        List<LoomSurvivor> examined = await LocalFiles
-            .RunAsync(() => Read(directories, paths.Except(directories), session.CancellationToken))
-            .ConfigureAwait(false);
+        List<LoomSurvivor> examined = await LocalFiles.RunAsync(() =>
+            Read(directories, paths.Except(directories), session.CancellationToken)
+        );
         string[] gone = parsed
             .GetValue(lost)
             ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             ?? [];
-        LoomRecoveryPlan plan = await LocalFiles
-            .RunAsync(() => LoomRecoveryPlan.Of(examined, gone, parsed.GetValue(acceptRisk)))
-            .ConfigureAwait(false);
+        LoomRecoveryPlan plan = await LocalFiles.RunAsync(() =>
+            LoomRecoveryPlan.Of(examined, gone, parsed.GetValue(acceptRisk))
+        );
         List<LoomSurvivor> survivors = [.. plan.Survivors];
         RecoverSteps steps = new(
             survivors,
@@ -118,11 +118,9 @@ internal sealed class RecoverCommand
             return ExitCode.Ok;
         }
 
-        LoomRestoreReport made = await LocalFiles
-            .RunAsync(() =>
-                LoomRecovery.RecoverAsync(plan, file, options, parsed.GetValue(bump), session.CancellationToken)
-            )
-            .ConfigureAwait(false);
+        LoomRestoreReport made = await LocalFiles.RunAsync(() =>
+            LoomRecovery.RecoverAsync(plan, file, options, parsed.GetValue(bump), session.CancellationToken)
+        );
         RecoverText.WriteMade(session.Data, survivors, plan, made);
         Advise(session, made, SameFor(parsed, options));
         return ExitCode.Ok;

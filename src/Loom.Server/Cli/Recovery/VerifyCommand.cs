@@ -35,13 +35,11 @@ internal static class VerifyCommand
                 );
             }
 
-            return await LocalFiles
-                .RunAsync(() =>
-                    File.Exists(name)
-                        ? VerifyBackup(name, key.Load(parsed, session), session)
-                        : VerifyDirectory(name, session.Data)
-                )
-                .ConfigureAwait(false);
+            return await LocalFiles.RunAsync(() =>
+                File.Exists(name)
+                    ? VerifyBackup(name, key.Load(parsed, session), session)
+                    : VerifyDirectory(name, session.Data)
+            );
         });
         return command;
     }

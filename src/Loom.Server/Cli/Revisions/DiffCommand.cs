@@ -40,16 +40,13 @@ internal sealed class DiffCommand
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)
     {
         (ByteString key, ByteString end) = range.Read(parsed);
-        (long older, long newer) = await RevisionsAsync(parsed, session, key, isRange: !end.IsEmpty)
-            .ConfigureAwait(false);
+        (long older, long newer) = await RevisionsAsync(parsed, session, key, isRange: !end.IsEmpty);
         bool brief = parsed.GetValue(keysOnly);
         List<KeyChange> held = [];
         long bytes = 0;
         bool differs = false;
         RangeRequest request = new() { Key = key, RangeEnd = end };
-        await foreach (
-            KeyChange change in KeyChange.FindAsync(session.Client, request, older, newer).ConfigureAwait(false)
-        )
+        await foreach (KeyChange change in KeyChange.FindAsync(session.Client, request, older, newer))
         {
             differs = true;
             if (session.Data.Mode != OutputMode.Json)
@@ -93,16 +90,14 @@ internal sealed class DiffCommand
             throw new CommandException(ExitCode.Usage, "a range needs --from", "write the older revision: --from 42");
         }
 
-        RangeResponse now = await session
-            .Client.RangeAsync(
-                new RangeRequest
-                {
-                    Key = key,
-                    Revision = newer ?? 0,
-                    KeysOnly = true,
-                }
-            )
-            .ConfigureAwait(false);
+        RangeResponse now = await session.Client.RangeAsync(
+            new RangeRequest
+            {
+                Key = key,
+                Revision = newer ?? 0,
+                KeysOnly = true,
+            }
+        );
         older ??=
             now.Kvs.Count > 0
                 ? now.Kvs[0].ModRevision - 1

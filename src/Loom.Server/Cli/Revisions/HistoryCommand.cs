@@ -35,14 +35,13 @@ internal static class HistoryCommand
                 Key = ByteString.CopyFromUtf8(parsed.GetValue(key)!),
                 Revision = OptionValues.Positive(parsed, revision) ?? 0,
             };
-            RangeResponse now = await session.Client.RangeAsync(read).ConfigureAwait(false);
+            RangeResponse now = await session.Client.RangeAsync(read);
             Changes changes = await ReadAsync(
-                    session,
-                    read.Key,
-                    read.Revision > 0 ? read.Revision : now.Header.Revision,
-                    most
-                )
-                .ConfigureAwait(false);
+                session,
+                read.Key,
+                read.Revision > 0 ? read.Revision : now.Header.Revision,
+                most
+            );
             Write(session, read.Key, changes);
             return changes.Kept.Count > 0 ? ExitCode.Ok : ExitCode.NotFound;
         });
@@ -63,7 +62,7 @@ internal static class HistoryCommand
             {
                 while (feed.Next <= until)
                 {
-                    foreach (Event change in await feed.ReadAsync(session.CancellationToken).ConfigureAwait(false))
+                    foreach (Event change in await feed.ReadAsync(session.CancellationToken))
                     {
                         changes.Add(change, until);
                     }
@@ -75,7 +74,7 @@ internal static class HistoryCommand
             {
                 changes = new Changes(most, gone.Compacted);
                 RangeRequest oldest = new() { Key = key, Revision = Math.Min(gone.Compacted, until) };
-                foreach (KeyValue pair in (await session.Client.RangeAsync(oldest).ConfigureAwait(false)).Kvs)
+                foreach (KeyValue pair in (await session.Client.RangeAsync(oldest)).Kvs)
                 {
                     changes.Add(new Event { Kv = pair }, until);
                 }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Client;
@@ -24,13 +23,11 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
     /// </summary>
     public static async IAsyncEnumerable<KeyChange> FindAsync(NodeClient client, RangeRequest range, long from, long to)
     {
-        await foreach (
-            KeyChange[] some in WrittenAsync(client, range, from, to).Chunk(KeysAtOnce).ConfigureAwait(false)
-        )
+        await foreach (KeyChange[] some in WrittenAsync(client, range, from, to).Chunk(KeysAtOnce))
         {
             Task<KeyValue?[]> before = Task.WhenAll(some.Select(change => WithValueAsync(client, change.Before, from)));
             Task<KeyValue?[]> after = Task.WhenAll(some.Select(change => WithValueAsync(client, change.After, to)));
-            KeyValue?[][] sides = await Task.WhenAll(before, after).ConfigureAwait(false);
+            KeyValue?[][] sides = await Task.WhenAll(before, after);
             foreach ((KeyValue? old, KeyValue? now) in sides[0].Zip(sides[1]))
             {
                 if (old is null || now is null || old.Value != now.Value)
@@ -48,7 +45,7 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
         long to
     )
     {
-        await using ConfiguredCancelableAsyncEnumerable<KeyValue>.Enumerator old = Keys(from),
+        await using IAsyncEnumerator<KeyValue> old = Keys(from),
             now = Keys(to);
         bool hasOld = await old.MoveNextAsync();
         bool hasNow = await now.MoveNextAsync();
@@ -67,8 +64,7 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
             hasNow = order >= 0 ? await now.MoveNextAsync() : hasNow;
         }
 
-        ConfiguredCancelableAsyncEnumerable<KeyValue>.Enumerator Keys(long revision) =>
-            KeysAsync(client, range, revision).ConfigureAwait(false).GetAsyncEnumerator();
+        IAsyncEnumerator<KeyValue> Keys(long revision) => KeysAsync(client, range, revision).GetAsyncEnumerator();
     }
 
     private static async IAsyncEnumerable<KeyValue> KeysAsync(NodeClient client, RangeRequest range, long revision)
@@ -81,7 +77,7 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
         };
         while (true)
         {
-            RangeResponse page = await client.RangeAsync(request).ConfigureAwait(false);
+            RangeResponse page = await client.RangeAsync(request);
             foreach (KeyValue pair in page.Kvs)
             {
                 yield return pair;
@@ -99,7 +95,5 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
     private static async Task<KeyValue?> WithValueAsync(NodeClient client, KeyValue? pair, long revision) =>
         pair is null
             ? null
-            : (
-                await client.RangeAsync(new RangeRequest { Key = pair.Key, Revision = revision }).ConfigureAwait(false)
-            ).Kvs[0];
+            : (await client.RangeAsync(new RangeRequest { Key = pair.Key, Revision = revision })).Kvs[0];
 }
