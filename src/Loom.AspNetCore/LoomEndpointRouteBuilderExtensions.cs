@@ -10,7 +10,7 @@ public static class LoomEndpointRouteBuilderExtensions
 {
     /// <summary>
     /// Serves what a node serves: etcd's API as gRPC and JSON, the status for <c>loom</c>, <c>/metrics</c> and the probes.
-    /// It also serves the page at <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>).
+    /// It also serves the dashboard at <c>/loom</c> (<see cref="Loom.AspNetCore.LoomDashboardOptions"/>).
     /// The routes exist only on connections to the endpoint of <c>AddClientEndpoint</c>, where they come before the
     /// application's. Until the store has users, every caller there can read and change all keys.
     /// </summary>

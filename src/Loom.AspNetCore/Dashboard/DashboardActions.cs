@@ -9,7 +9,7 @@ using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>What root may do on the page. A call is a dry run unless it says <c>"apply": true</c>.</summary>
+/// <summary>What root may do on the dashboard. A call is a dry run unless it says <c>"apply": true</c>.</summary>
 internal sealed class DashboardActions(ILoomReplica store, ILogger log)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);

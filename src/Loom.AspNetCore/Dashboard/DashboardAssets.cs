@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The files of the page, from the assembly's resources. Each is read and compressed at its first request.</summary>
+/// <summary>The files of the dashboard, from the assembly's resources. Each is read and compressed at its first request.</summary>
 internal static class DashboardAssets
 {
     public const string Index = "index.html";

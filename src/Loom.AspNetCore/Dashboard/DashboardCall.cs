@@ -10,7 +10,7 @@ using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>One call of the page: who asks, and the JSON object that was sent. Keys and values are base64.</summary>
+/// <summary>One call of the dashboard: who asks, and the JSON object that was sent. Keys and values are base64.</summary>
 /// <param name="Store">The store as the caller sees it.</param>
 /// <param name="Body">What was sent. A field that is absent is empty.</param>
 /// <param name="Token">The caller has left, or the call has taken too long.</param>

@@ -26,7 +26,7 @@ internal sealed class DashboardGuard(ILoomReplica store, IReadOnlyCollection<str
 
     /// <summary>
     /// Another site can make its own name resolve to this machine (DNS rebinding). Its script then has the origin of
-    /// this page. Only the Host header shows that. With TLS, the browser has checked the name against the certificate.
+    /// this dashboard. Only the Host header shows that. With TLS, the browser has checked the name against the certificate.
     /// </summary>
     public void RequireKnownHost(HttpContext context)
     {

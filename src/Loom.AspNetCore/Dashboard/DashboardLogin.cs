@@ -5,7 +5,7 @@ using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The page's user gets the same token as any client of etcd's API. Without a quorum the token counts only here.</summary>
+/// <summary>The dashboard's user gets the same token as any client of etcd's API. Without a quorum the token counts only here.</summary>
 internal sealed class DashboardLogin(Logins logins)
 {
     private const int MostGrants = 200;

@@ -1,6 +1,6 @@
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The page's own response to a request that it does not serve. The message is shown to the user.</summary>
+/// <summary>The dashboard's own response to a request that it does not serve. The message is shown to the user.</summary>
 internal sealed class DashboardRefusal(int status, string message) : Exception(message)
 {
     public int Status => status;

@@ -11,7 +11,7 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
 
     private readonly StreamBudget budget = new();
 
-    /// <summary>Ends when the user's token does. The page then connects again, and is told why.</summary>
+    /// <summary>Ends when the user's token does. The dashboard then connects again, and is told why.</summary>
     /// <param name="context">The request.</param>
     /// <param name="caller">Reads the token again, so that the stream ends with it.</param>
     public async Task RunAsync(HttpContext context, Func<ILoomReplica> caller)

@@ -10,7 +10,7 @@ using Loom.Store;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>The page at <c>/loom</c>: its files, its one stream, and its calls under <c>/loom/api/</c> (decision 0043).</summary>
+/// <summary>The dashboard at <c>/loom</c>: its files, its one stream, and its calls under <c>/loom/api/</c> (decision 0043).</summary>
 internal sealed class LoomDashboard
 {
     public const string Route = "/loom/{**rest}";
@@ -57,7 +57,7 @@ internal sealed class LoomDashboard
 
     /// <param name="routes">With the services of the API.</param>
     /// <param name="store">What is shown.</param>
-    /// <param name="hosts">More names under which the page is served without TLS.</param>
+    /// <param name="hosts">More names under which the dashboard is served without TLS.</param>
     /// <param name="budget">The memory for requests, which the rest of the API uses too.</param>
     public static void Map(
         IEndpointRouteBuilder routes,
@@ -74,7 +74,7 @@ internal sealed class LoomDashboard
         routes.Map(Route, context => page.Value.ServeAsync(context));
     }
 
-    /// <summary>The page checks the origin of these requests itself.</summary>
+    /// <summary>The dashboard checks the origin of these requests itself.</summary>
     public static bool Serves(PathString path) => path.StartsWithSegments("/loom", StringComparison.OrdinalIgnoreCase);
 
     private async Task ServeAsync(HttpContext context)
@@ -91,7 +91,7 @@ internal sealed class LoomDashboard
             }
             else if (rest.Length == 0 && context.Request.Path.Value!.EndsWith('/'))
             {
-                // The links of the page are relative, so that it also works behind a prefix.
+                // The links of the dashboard are relative, so that it also works behind a prefix.
                 context.Response.Redirect("../loom");
             }
             else
@@ -190,7 +190,7 @@ internal sealed class LoomDashboard
     private ILoomReplica CallerOf(HttpContext context) =>
         Callers.TokenOf(context.Request.Headers) is null ? anonymous : callers.For(context);
 
-    /// <summary>As plain text: a person reads it, on the page or in place of it.</summary>
+    /// <summary>As plain text: a person reads it, on the dashboard or in place of it.</summary>
     private static Task RefuseAsync(HttpResponse response, Exception exception)
     {
         (response.StatusCode, string text) = exception switch
@@ -222,7 +222,7 @@ internal sealed class LoomDashboard
             LoomErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
             LoomErrorCode.Compacted => StatusCodes.Status410Gone,
 
-            // The page offers to accept the risk after this status, and after no other.
+            // The dashboard offers to accept the risk after this status, and after no other.
             _ when exception
                     is MembershipException
                     {

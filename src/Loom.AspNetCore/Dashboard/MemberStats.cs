@@ -4,7 +4,7 @@ using Loom.Raft;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>What one member told the page in one round.</summary>
+/// <summary>What one member told the dashboard in one round.</summary>
 /// <param name="stats">The response of its store.</param>
 /// <param name="port">The response of its client port: one warning a line. A member without that port gives none.</param>
 /// <param name="dueIndex">What was committed a round before the member was asked.</param>

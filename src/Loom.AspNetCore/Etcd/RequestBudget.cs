@@ -2,7 +2,7 @@ namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// What requests may cost in memory, one of them and all that are being read. A caller needs no password to send a
-/// request, and two bytes of it can become an object of a hundred. gRPC, the JSON gateway and the page share the room.
+/// request, and two bytes of it can become an object of a hundred. gRPC, the JSON gateway and the dashboard share the room.
 /// </summary>
 /// <param name="maxJsonBytes">Bytes of one request's text as JSON. gRPC has a limit of its own for a message.</param>
 /// <param name="maxParts">Parts of one request: fields of protobuf, or values of JSON.</param>

@@ -68,7 +68,7 @@ internal sealed class HostedApi : IAsyncDisposable
             );
             string method = inner.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.FullName ?? "";
 
-            // The page checks the origin of its requests itself.
+            // The dashboard checks the origin of its requests itself.
             RequestDelegate serve =
                 pattern.RawText == LoomDashboard.Route
                     ? inner.RequestDelegate!

@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
 #endif
 
 namespace Loom.Raft.Log;

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
-using Loom.Raft.Diagnostics;
 #endif
 
 namespace Loom.Raft.Proposals;

@@ -32,7 +32,7 @@ internal sealed record ServeSettings
     /// <summary>The JSON gateway.</summary>
     public bool EnableGateway { get; init; } = true;
 
-    /// <summary>The page at /loom.</summary>
+    /// <summary>The dashboard at /loom.</summary>
     public bool EnableDashboard { get; init; } = true;
 
     /// <summary>Origins whose pages may call; *: all.</summary>

@@ -69,7 +69,7 @@ internal static class SettingTable
             Option = StoreOptionTable.WatchProgressInterval,
         },
         new("enable-grpc-gateway", SettingKind.Boolean, Works, "true", "serve the API as JSON too, under /v3/"),
-        new("enable-dashboard", SettingKind.Boolean, Works, "true", "serve the page for operators at /loom"),
+        new("enable-dashboard", SettingKind.Boolean, Works, "true", "serve the dashboard for operators at /loom"),
         new("metrics", Text, Works, "basic", "basic, or extensive: with the times of calls"),
         new(
             "listen-metrics-urls",

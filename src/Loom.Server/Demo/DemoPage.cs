@@ -5,7 +5,7 @@ using Loom.Raft;
 
 namespace Loom.Server.Demo;
 
-/// <summary>The member whose page the demo prints. The script neither kills nor freezes it, so the page stays live.</summary>
+/// <summary>The member whose page the demo prints. The script neither kills nor freezes it, so the dashboard stays live.</summary>
 internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
 {
     public string Url => node.Endpoint + "/loom";
@@ -19,7 +19,7 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
         return new DemoPage(cluster, cluster.Nodes.First(node => !node.IsStandby && node.Datacenter != leading));
     }
 
-    /// <summary>The leader's datacenter. A leader that has come into the page's datacenter hands over first.</summary>
+    /// <summary>The leader's datacenter. A leader that has come into the dashboard's datacenter hands over first.</summary>
     public async Task<string> DoomedDatacenterAsync(CancellationToken token)
     {
         for (int tries = 0; tries < 20; tries++)

@@ -65,7 +65,7 @@ internal sealed class StoreMetrics : IDisposable
     public static MeterOptions MeterOf(string member, string directory) =>
         new(MeterName) { Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))] };
 
-    /// <summary>The same writes, for the page.</summary>
+    /// <summary>The same writes, for the dashboard.</summary>
     public WriteTimes Times { get; } = new();
 
     public bool MeasuresWrites => write.Enabled || Times.IsWanted;

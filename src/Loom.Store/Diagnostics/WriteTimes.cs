@@ -1,7 +1,7 @@
 namespace Loom.Store.Diagnostics;
 
 /// <summary>
-/// Counts this member's writes by how long they took, for the page. The counts only grow, so any number of members can
+/// Counts this member's writes by how long they took, for the dashboard. The counts only grow, so any number of members can
 /// ask, and each takes its own differences. Nothing is counted until the first one asks.
 /// </summary>
 internal sealed class WriteTimes

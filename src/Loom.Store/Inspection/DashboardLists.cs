@@ -8,7 +8,7 @@ using Loom.Store.State;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// The watches, leases and locks of this replica, for the page. They need no quorum. A list stops at its bound, and
+/// The watches, leases and locks of this replica, for the dashboard. They need no quorum. A list stops at its bound, and
 /// then says <c>"more": true</c>.
 /// </summary>
 internal static class DashboardLists

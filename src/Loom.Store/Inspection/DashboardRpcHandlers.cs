@@ -11,8 +11,8 @@ using Loom.Store.Replica;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// What every member tells the member that serves the page (decision 0043). Responses are JSON; fields are only added.
-/// They hold keys, and no caller is checked here. The page checks its user before it shows any.
+/// What every member tells the member that serves the dashboard (decision 0043). Responses are JSON; fields are only added.
+/// They hold keys, and no caller is checked here. The dashboard checks its user before it shows any.
 /// </summary>
 internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes times)
 {

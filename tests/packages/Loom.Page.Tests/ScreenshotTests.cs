@@ -6,7 +6,7 @@ using NUnit.Framework;
 
 namespace Loom.Page.Tests;
 
-/// <summary>Watches <c>loom demo</c> as a person would, and writes the pictures of docs/operate/page.md.</summary>
+/// <summary>Watches <c>loom demo</c> as a person would, and writes the pictures of docs/operate/dashboard.md.</summary>
 [TestFixture]
 internal sealed class ScreenshotTests : BrowserTest
 {
