@@ -131,6 +131,10 @@ public sealed class RaftNode : IRaftNode
         }
     }
 
+    /// <summary>A random id for a new member, for <see cref="MemberStep.Add"/>.</summary>
+    public static MemberId NewMemberId() =>
+        new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
+
     /// <summary>A consistent picture of this replica, cheap to read.</summary>
     public RaftNodeStatus Status => host.Status();
 

@@ -42,7 +42,7 @@ internal sealed class LoomCluster : ILoomCluster
         CancellationToken cancellationToken = default
     )
     {
-        MemberId id = MemberId.New();
+        MemberId id = RaftNode.NewMemberId();
         Configuration after = await ChangeAsync(
                 new MembershipChange([MemberStep.Add(id, name, datacenter, role, peerUrls)]),
                 cancellationToken

@@ -23,7 +23,7 @@ internal static class MemberChangeText
         return change.Kind switch
         {
             "add" => MemberStep.Add(
-                id.IsNone ? MemberId.New() : id,
+                id.IsNone ? RaftNode.NewMemberId() : id,
                 change.Name,
                 change.Datacenter,
                 RoleOf(change.Role),

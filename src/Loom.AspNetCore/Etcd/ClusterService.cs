@@ -41,7 +41,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     )
     {
         ILoomCluster cluster = callers.For(context).Cluster;
-        MemberId id = MemberId.New();
+        MemberId id = RaftNode.NewMemberId();
         MemberRole role = request.IsLearner ? MemberRole.Learner : MemberRole.Joining;
         await ChangeAsync(cluster, MemberStep.Add(id, "", "", role, UrlsOf(request.PeerURLs))).ConfigureAwait(false);
         Wire.MemberAddResponse response = new() { Header = headers.WithoutRevision() };

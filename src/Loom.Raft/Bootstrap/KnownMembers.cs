@@ -109,7 +109,7 @@ internal sealed class KnownMembers(Configuration @base)
     public bool AwaitsPin(MemberId id, long claim)
     {
 #if LOOM_MUTATIONS
-        if (Diagnostics.Mutations.On("E1-lane-before-pinned"))
+        if (Diagnostics.Mutations.On("E1-channel-before-pinned"))
         {
             return false;
         }

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace Loom.Raft;
 
 /// <summary>Identity of one life of one data directory. Zero is no member.</summary>
@@ -11,9 +9,6 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>, IFo
 
     /// <summary>True for <see cref="None"/>.</summary>
     public bool IsNone => Value == 0;
-
-    /// <summary>A random id for a new member.</summary>
-    public static MemberId New() => new(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))) | 1);
 
     /// <inheritdoc/>
     public int CompareTo(MemberId other) => Value.CompareTo(other.Value);

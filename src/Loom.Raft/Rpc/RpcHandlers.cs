@@ -29,7 +29,7 @@ internal sealed class RpcHandlers
             return topics.TryAdd(name, topic)
                 ? topic
                 : throw new InvalidOperationException(
-                    $"The topic '{name}' has an answerer on this member already. Dispose of that one first, or choose another topic."
+                    $"The topic '{name}' has a handler on this member already. Dispose of that one first, or choose another topic."
                 );
         }
     }

@@ -404,7 +404,11 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
         catch (Exception exception) when (exception is LoomException or RaftException or OperationCanceledException)
         {
-            log.LogDebug(StoreEvents.MaintenanceRetried, exception, "A duty was not done, and will be tried again");
+            log.LogDebug(
+                StoreEvents.MaintenanceRetried,
+                exception,
+                "A maintenance task was not done, and will be tried again"
+            );
             return false;
         }
     }

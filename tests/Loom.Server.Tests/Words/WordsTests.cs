@@ -138,6 +138,7 @@ public sealed partial class WordsTests
     private static IEnumerable<string> Find(string file, string whole, int start, string text, bool mayNameRules) =>
         NeverRight()
             .Matches(text)
+            .Concat(file.StartsWith("docs/decisions/", StringComparison.Ordinal) ? [] : Replaced().Matches(text))
             .Concat(mayNameRules ? [] : RuleCode().Matches(text))
             .Select(match => $"{file}:{whole.AsSpan(0, start + match.Index).Count('\n') + 1}: {match.Value}");
 
@@ -148,11 +149,12 @@ public sealed partial class WordsTests
             .Where(file => !BuildOutput().IsMatch(file))
             .Order(StringComparer.Ordinal);
 
-    [GeneratedRegex(
-        @"\b(somebody|whoever|nobody|anybody|(?<!-)patience|answerers?|dut(y|ies)|lanes?|judge[sd]?)\b",
-        RegexOptions.IgnoreCase
-    )]
+    [GeneratedRegex(@"\b(somebody|whoever|nobody|anybody)\b", RegexOptions.IgnoreCase)]
     private static partial Regex NeverRight();
+
+    /// <summary>Words of our own that the field's terms have replaced. Decisions keep the words of their day.</summary>
+    [GeneratedRegex(@"\b((?<!-)patience|answerers?|dut(y|ies)|lanes?|judge[sd]?)\b", RegexOptions.IgnoreCase)]
+    private static partial Regex Replaced();
 
     /// <summary>The name of a rule of docs/contribute/protocol.md, such as L9.</summary>
     [GeneratedRegex(@"(?<![\w:./-])[TLEPSRGWAFNDXJ][1-9]\d?\b(?![\w/-]|\.\w)")]

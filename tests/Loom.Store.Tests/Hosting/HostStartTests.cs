@@ -106,7 +106,9 @@ internal sealed class HostStartTests
         await first.Cluster.ChangeAsync(
             new([
                 .. all[1..]
-                    .Select(m => MemberStep.Add(MemberId.New(), m.Name, m.Datacenter, MemberRole.Joining, m.PeerUrls)),
+                    .Select(m =>
+                        MemberStep.Add(RaftNode.NewMemberId(), m.Name, m.Datacenter, MemberRole.Joining, m.PeerUrls)
+                    ),
             ])
         );
         await using LoomStore second = await LoomStore.OpenAsync(Of(1));

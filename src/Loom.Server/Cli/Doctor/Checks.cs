@@ -8,7 +8,7 @@ internal static class Checks
 
     public static readonly Check EndpointDown = Add(
         "endpoint-down",
-        "An endpoint gives no answer",
+        "An endpoint gives no response",
         "The doctor could not ask an address of --endpoints. It is critical when no endpoint answers.",
         "Check the address, and that the node runs. Name other members too: --endpoints host:port,host:port. On a slow link, raise --wait."
     );
@@ -58,7 +58,7 @@ internal static class Checks
     public static readonly Check MemberDown = Add(
         "member-down",
         "A member is down",
-        "No examined member gets an answer from it. It has stopped, is frozen or is cut off. It is critical when no further voter may be lost.",
+        "No examined member gets a response from it. It has stopped, is frozen or is cut off. It is critical when no further voter may be lost.",
         "Start the member, or check its machine and the firewall of its peer port. If it is lost for good, and there is a leader, run: loom member remove NAME."
     );
 
