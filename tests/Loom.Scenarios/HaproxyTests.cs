@@ -79,12 +79,6 @@ public sealed class HaproxyTests
         return [.. all.Select(status => status!.MemberId)];
     }
 
-    private static async Task UntilAsync(Func<bool> condition, HaproxyProcess balancer)
-    {
-        for (int i = 0; !condition(); i++)
-        {
-            Assert.That(i, Is.LessThan(1_200), "traffic does not come back\n" + balancer.Output);
-            await Task.Delay(50);
-        }
-    }
+    private static Task UntilAsync(Func<bool> condition, HaproxyProcess balancer) =>
+        Wait.UntilAsync(condition, () => "traffic does not come back\n" + balancer.Output);
 }

@@ -81,7 +81,7 @@ internal sealed class LoomLeasesTests
         await Task.Delay(1000);
         Assert.That(store.Get(A), Is.Not.Null);
         node.ClusterTime = (60 * Second) + 900_000_000;
-        await UntilAsync(() => store.Get(A) is null);
+        await Wait.UntilAsync(() => store.Get(A) is null);
         Assert.That(store.Get(B), Is.Not.Null);
         Assert.That((await store.Leases.ListAsync()).Ids, Is.EqualTo(new long[] { 2 }));
     }
@@ -98,7 +98,7 @@ internal sealed class LoomLeasesTests
 
         long before = node.Proposals;
         node.ClusterTime = 100 * Second;
-        await UntilAsync(() => store.Leases.ListAsync().AsTask().GetAwaiter().GetResult().Ids.Count == 0);
+        await Wait.UntilAsync(() => store.Leases.ListAsync().AsTask().GetAwaiter().GetResult().Ids.Count == 0);
         Assert.That(node.Proposals - before, Is.EqualTo(3));
     }
 
@@ -136,7 +136,7 @@ internal sealed class LoomLeasesTests
         Assert.That(sent.Select(ids => ids[0]), Is.EqualTo(new long[] { 5 }), "the first one waits for nothing");
         for (int entry = 0; entry < 3; entry++)
         {
-            await UntilAsync(() => gates.Count == entry + 1);
+            await Wait.UntilAsync(() => gates.Count == entry + 1);
             gates[entry].SetResult();
         }
 
@@ -242,7 +242,7 @@ internal sealed class LoomLeasesTests
         waiting.Add(renewals.RenewAsync(callers[1], 2, default));
         for (int i = 0; i < Callers + 2; i++)
         {
-            await UntilAsync(() => gates.Count > i);
+            await Wait.UntilAsync(() => gates.Count > i);
             gates[i].SetResult();
         }
 
@@ -337,17 +337,6 @@ internal sealed class LoomLeasesTests
         Assert.That(async () => await store.Leases.RevokeAsync(1), Refused(LoomErrorCode.CorruptAlarm));
         await store.Maintenance.DisarmAlarmAsync(AlarmKind.Corrupt, new MemberId(1));
         await store.Leases.RevokeAsync(1);
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!condition() && DateTime.UtcNow < until)
-        {
-            await Task.Delay(20);
-        }
-
-        Assert.That(condition());
     }
 
     private static NUnit.Framework.Constraints.EqualConstraint<LoomErrorCode> Refused(LoomErrorCode code) =>

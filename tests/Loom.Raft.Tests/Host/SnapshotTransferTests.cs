@@ -95,7 +95,7 @@ public sealed class SnapshotTransferTests
         ListMachine[] machines = [.. sources.Select(cluster.Machine)];
         Array.ForEach(machines, machine => machine.OnChunk = static () => Thread.Sleep(50));
         await cluster.StartAsync(behind);
-        await UntilAsync(() => cluster[behind].Status.Snapshot is { Bytes: > 0 });
+        await Wait.UntilAsync(() => cluster[behind].Status.Snapshot is { Bytes: > 0 });
         MemberId from = cluster[behind].Status.Snapshot!.From;
         string other = sources.Single(n => cluster[n].Status.MemberId == from);
         ListMachine slow = cluster.Machine(other);
@@ -158,18 +158,9 @@ public sealed class SnapshotTransferTests
 
     private static async Task InstalledAsync(RealCluster cluster, string name)
     {
-        await UntilAsync(() => cluster.Machine(name).Switches == 1);
+        await Wait.UntilAsync(() => cluster.Machine(name).Switches == 1);
         long commit = cluster.Nodes.Max(n => n.Status.CommitIndex);
         await cluster[name].WaitAsync(s => s.AppliedIndex >= commit, RealCluster.Soon());
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        CancellationToken limit = RealCluster.Soon();
-        while (!condition())
-        {
-            await Task.Delay(5, limit);
-        }
     }
 
     private static async Task<int> WriteUntilAsync(RaftNode node, CancellationToken enough)

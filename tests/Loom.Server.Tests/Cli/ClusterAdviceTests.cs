@@ -25,7 +25,7 @@ internal sealed class ClusterAdviceTests
         await PutAsync();
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
-        CommandRun refused = await ServedCluster.UntilAsync(
+        CommandRun refused = await Wait.UntilAsync(
             () => LoomAsync("put", "a", "2", "--timeout", "2s"),
             run => run.Error.Contains("LOOM1007", StringComparison.Ordinal)
         );
@@ -62,10 +62,10 @@ internal sealed class ClusterAdviceTests
         await cluster.StopAsync(2);
         Directory.Delete(cluster.At(ServedCluster.Name(2)), recursive: true);
         cluster.Start(2);
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(2), "get", "a", "--consistency", "s"),
             run => run.Output == "a\t1\n",
-            () => cluster.Errors
+            _ => cluster.Errors
         );
         string[] hashes = Interop
             .Run("etcdctl", ["--endpoints", cluster.Endpoint(0), "endpoint", "hashkv", "--cluster"])
@@ -77,7 +77,7 @@ internal sealed class ClusterAdviceTests
         Task<CommandRun> LoomAsync(params string[] arguments) =>
             CommandRun.OfAsync(["--endpoints", cluster.Endpoint(0), .. arguments]);
         Task PutAsync() =>
-            ServedCluster.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, () => cluster.Errors);
+            Wait.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, _ => cluster.Errors);
     }
 
     // A client with little time left before the member's response, and then its outcome was unknown.
@@ -88,10 +88,10 @@ internal sealed class ClusterAdviceTests
         cluster.Start(0);
 
         // The first calls of a process that has just started take longer than that on a busy machine.
-        CommandRun write = await ServedCluster.UntilAsync(
+        CommandRun write = await Wait.UntilAsync(
             () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "put", "a", "1", "--timeout", "1s"),
             run => run.Code == ExitCode.NoQuorum,
-            () => cluster.Errors
+            _ => cluster.Errors
         );
         Assert.That(
             write.Error,
@@ -121,14 +121,14 @@ internal sealed class ClusterAdviceTests
 
         cluster.Start(0);
         cluster.Start(1);
-        CommandRun status = await ServedCluster.UntilAsync(
+        CommandRun status = await Wait.UntilAsync(
             () => CommandRun.OfAsync("--endpoints", cluster.Endpoint(0), "status"),
             run =>
                 run.Output.Contains(
                     $"loom recover on the directory of {ServedCluster.Name(2)}",
                     StringComparison.Ordinal
                 ),
-            () => cluster.Errors
+            _ => cluster.Errors
         );
         Assert.That(status.Output, Does.Not.Contain("It forms once"));
         Assert.That(status.Code, Is.EqualTo(ExitCode.NoQuorum));

@@ -42,7 +42,7 @@ internal sealed class LeaseCommandTests : WithNode
         await job.SaysAsync(id);
         relay.Freeze();
         int before = job.Output.Count('\n');
-        await ServedCluster.UntilAsync(() => Task.FromResult(job.Output.Count('\n')), lines => lines > before + 2);
+        await Wait.UntilAsync(() => Task.FromResult(job.Output.Count('\n')), lines => lines > before + 2);
 
         await LoomAsync($"lease revoke {id}");
         Assert.That((await job.EndAsync()).Code, Is.EqualTo(3));

@@ -174,7 +174,7 @@ internal sealed class LockCommandTests : WithNode
                     .Select(child => File.ReadAllTextAsync($"/proc/{child.Id}/comm"))
             );
 
-        await ServedCluster.UntilAsync(NamesAsync, names => names.Contains("lock-guard\n"));
+        await Wait.UntilAsync(NamesAsync, names => names.Contains("lock-guard\n"));
     }
 
     [Test]
@@ -205,7 +205,7 @@ internal sealed class LockCommandTests : WithNode
         Shell.Job job = shell.Start($"{Lock} --user root:pw -- sh -c 'read go'");
 
         // The watch on its own key is the holder's last call before the release.
-        await ServedCluster.UntilAsync(() => Task.FromResult(node.Store.Status.Watches), watches => watches == 1);
+        await Wait.UntilAsync(() => Task.FromResult(node.Store.Status.Watches), watches => watches == 1);
         time.Advance(TimeSpan.FromMinutes(6));
         job.Type("\n");
         Assert.That(await job.EndAsync(), Is.EqualTo(new CommandRun(0, "", "")));
@@ -255,5 +255,5 @@ internal sealed class LockCommandTests : WithNode
     }
 
     private Task<CommandRun> QueueHasAsync(int keys) =>
-        ServedCluster.UntilAsync(() => LoomAsync("get job/ --prefix --count-only"), run => run.Output == $"{keys}\n");
+        Wait.UntilAsync(() => LoomAsync("get job/ --prefix --count-only"), run => run.Output == $"{keys}\n");
 }

@@ -1,4 +1,5 @@
 using Loom.Server.Tests.Hosting;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -59,7 +60,7 @@ internal sealed class MemberCommandTests
     public async Task A_fourth_voter_in_three_datacenters_is_refused([Values] bool isDryRun)
     {
         // A voter that the leader has not heard yet does not count, and then no datacenter may be lost anyway.
-        await ServedCluster.UntilAsync(() => RunAsync([.. FourthVoter, "--dry-run"]), run => run.Code != 0);
+        await Wait.UntilAsync(() => RunAsync([.. FourthVoter, "--dry-run"]), run => run.Code != 0);
         CommandRun refused = await RunAsync(isDryRun ? [.. FourthVoter, "--dry-run"] : FourthVoter);
         Assert.That(refused.Error, Does.Contain("LOOM1029").And.Contain("datacenter west").And.Contain("as learners"));
         Assert.That((await RunAsync("list")).Output, Does.Not.Contain("west2"));

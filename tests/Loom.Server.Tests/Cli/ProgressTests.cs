@@ -65,7 +65,7 @@ internal sealed class ProgressTests
         );
 
         // Asked of the member that does not lead. A busy machine may hold an election at any time.
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () => shell.RunAsync($"loom member transfer-leadership two --endpoints {Url(2)} && loom status -o json"),
             run => run.Output.Contains("\"leader\":\"two\"", StringComparison.Ordinal)
         );

@@ -35,10 +35,10 @@ internal sealed class Shell : IDisposable
     /// <summary>The text of a file, once a whole line stands in it.</summary>
     public async Task<string> ReadAsync(string file) =>
         (
-            await ServedCluster.UntilAsync(
+            await Wait.UntilAsync(
                 async () => File.Exists(At(file)) ? await File.ReadAllTextAsync(At(file)) : "",
                 text => text.EndsWith('\n'),
-                () => $"{file} was not written. {string.Concat(jobs.Select(job => job.Error))}"
+                _ => $"{file} was not written. {string.Concat(jobs.Select(job => job.Error))}"
             )
         ).TrimEnd();
 
@@ -110,10 +110,10 @@ internal sealed class Shell : IDisposable
             Interop.Run("sh", ["-c", $"kill -{name} {process.Id.ToString(CultureInfo.InvariantCulture)}"]);
 
         public Task SaysAsync(string text) =>
-            ServedCluster.UntilAsync(
+            Wait.UntilAsync(
                 () => Task.FromResult(Output + Error),
                 said => said.Contains(text, StringComparison.Ordinal),
-                () => $"'{text}' is not in: {Output}{Error}"
+                _ => $"'{text}' is not in: {Output}{Error}"
             );
 
         /// <summary>Waits until the program has ended, and every process that shares its output.</summary>

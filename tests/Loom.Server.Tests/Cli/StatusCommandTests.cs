@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Server.Tests.Etcd;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -59,7 +60,7 @@ internal sealed class StatusCommandTests
         {
             // A leader looks around a moment after it was elected.
             string endpoint = cluster.Endpoint(member);
-            _ = await ServedCluster.UntilAsync(
+            _ = await Wait.UntilAsync(
                 () => CommandRun.OfAsync("autopilot", "--endpoints", endpoint),
                 run => (run.Code, run.Output) == (0, "Nothing to do: every voter is heard.\n")
             );

@@ -28,7 +28,7 @@ internal sealed class WithoutQuorumTests
         await UntilAsync(0, "put a 1");
 
         // The level rises only while all members are there, and the notes of the audit feed need it.
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () => UntilAsync(0, "status -o json"),
             run => JsonElement.Parse(run.Output).GetProperty("feature_level").GetInt32() >= 7
         );
@@ -129,7 +129,7 @@ internal sealed class WithoutQuorumTests
     {
         Interop.Require("etcdctl");
         string command = $"echo {input} | etcdctl --endpoints {cluster.Endpoint(1)} {line} 2>&1 && echo done";
-        return ServedCluster.UntilAsync(
+        return Wait.UntilAsync(
             () => Task.FromResult(Interop.Run("sh", ["-c", command], mayFail: true)),
             output =>
                 ((string[])["done", "already exists", "authentication failed", "user name is empty"]).Any(
@@ -172,19 +172,6 @@ internal sealed class WithoutQuorumTests
     private Task<CommandRun> LoomAsync(string line, int member = 0) =>
         CommandRun.OfAsync(["--endpoints", cluster.Endpoint(member), .. line.Split(' ')]);
 
-    private async Task<CommandRun> UntilAsync(int code, string line, string output = "", int member = 0)
-    {
-        DateTime until = DateTime.UtcNow.AddMinutes(1);
-        while (true)
-        {
-            CommandRun run = await LoomAsync(line, member);
-            if (run.Code == code && run.Output.Contains(output, StringComparison.Ordinal))
-            {
-                return run;
-            }
-
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), $"loom {line}: {run}");
-            await Task.Delay(100);
-        }
-    }
+    private Task<CommandRun> UntilAsync(int code, string line, string output = "", int member = 0) =>
+        Wait.UntilAsync(() => LoomAsync(line, member), run => run.Code == code && run.Output.Contains(output, StringComparison.Ordinal), run => $"loom {line}: {run}");
 }

@@ -59,7 +59,7 @@ internal sealed class BugReportTests
         await RefusesAllButRootAsync(cluster.At("refused.tar.gz"), east);
 
         string[] online = [.. east, .. Root, "--wait", "15s"];
-        Dictionary<string, string> files = await ServedCluster.UntilAsync(
+        Dictionary<string, string> files = await Wait.UntilAsync(
             () => CollectAsync(cluster.At("online.tar.gz"), secrets, online),
             found =>
                 found.Count == 15
@@ -80,7 +80,7 @@ internal sealed class BugReportTests
         );
 
         await cluster.StopAsync(1);
-        files = await ServedCluster.UntilAsync(
+        files = await Wait.UntilAsync(
             () => CollectAsync(cluster.At("online.tar.gz"), secrets, online),
             found => found.ContainsKey("members/east1/status.json")
         );
@@ -185,7 +185,7 @@ internal sealed class BugReportTests
                     [([], "LOOM1050"), (["--user", $"ann-{Secret}:pw"], "LOOM1066")]
             )
             {
-                CommandRun run = await ServedCluster.UntilAsync(
+                CommandRun run = await Wait.UntilAsync(
                     () => CommandRun.OfAsync([.. command, .. endpoint, .. user, "--wait", "15s"]),
                     ended => ended.Error.Contains(code, StringComparison.Ordinal)
                 );
@@ -197,7 +197,7 @@ internal sealed class BugReportTests
     /// <summary>Returns a token of root. A change of members puts the name of its user among the events.</summary>
     private static async Task<string> KeepSecretsAsync(LoomStore store)
     {
-        await ServedCluster.UntilAsync(() => Task.FromResult(store.Status.Raft), raft => raft.AppliedIndex > 0);
+        await Wait.UntilAsync(() => Task.FromResult(store.Status.Raft), raft => raft.AppliedIndex > 0);
         await store.PutAsync(Encoding.UTF8.GetBytes("key-" + Secret), Encoding.UTF8.GetBytes("value-" + Secret));
         await store.Auth.AddUserAsync("root", "password-" + Secret);
         await store.Auth.GrantRoleAsync("root", "root");

@@ -61,7 +61,7 @@ internal sealed class DoctorOverTlsTests
             ];
 
         // An election may interrupt a step. Each may be repeated.
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () =>
             {
                 Interop.Run("etcdctl", [.. As("root"), "user", "add", "root", "--no-password"], mayFail: true);

@@ -123,8 +123,8 @@ internal sealed class SeededFaultsTests
     {
         using Ward ward = new("http", "east@east", "west@west", "south@south");
         int[] behind = FreePorts.Take(2);
-        using Relay west = new(ward.PeerPort("west"), behind[0]);
-        using Relay south = new(ward.PeerPort("south"), behind[1]);
+        using Relay west = new($"127.0.0.1:{behind[0]}", ward.PeerPort("west"));
+        using Relay south = new($"127.0.0.1:{behind[1]}", ward.PeerPort("south"));
         ward.Start("east", []);
         ward.Start("west", ["--listen-peer-urls", $"http://127.0.0.1:{behind[0]}"]);
         ward.Start("south", ["--listen-peer-urls", $"http://127.0.0.1:{behind[1]}"]);
@@ -219,12 +219,12 @@ internal sealed class SeededFaultsTests
             return Task.FromResult(DoctorRun.Read(new CommandRun(0, output, "")));
         }
 
-        DoctorRun before = await ServedCluster.UntilAsync(() => AskAsync(), run => run.Examined == 1);
+        DoctorRun before = await Wait.UntilAsync(() => AskAsync(), run => run.Examined == 1);
         Assert.That(before.Findings, Does.Contain("client-port-open default").And.Contain("peer-port-open default"));
 
         node.RunBeside("etcdctl", "--command-timeout=60s", "user", "add", "root:secret");
         node.RunBeside("etcdctl", "--command-timeout=60s", "auth", "enable");
-        DoctorRun after = await ServedCluster.UntilAsync(
+        DoctorRun after = await Wait.UntilAsync(
             () => AskAsync("--user", "root:secret"),
             run => run.Examined == 1
         );
@@ -233,7 +233,7 @@ internal sealed class SeededFaultsTests
 
     /// <summary>Puts small values until the data has this size, or a put is refused for the quota.</summary>
     private static Task<long> FillAsync(Ward ward, long bytes) =>
-        ServedCluster.UntilAsync(
+        Wait.UntilAsync(
             async () =>
             {
                 string[] east = ["--endpoints", ward.Endpoint("east")];

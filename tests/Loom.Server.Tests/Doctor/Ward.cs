@@ -63,7 +63,7 @@ internal sealed class Ward : IDisposable
 
     /// <summary>Repeats a command until it succeeds: a fault may have cost the cluster its leader.</summary>
     public Task LoomAsync(params string[] arguments) =>
-        ServedCluster.UntilAsync(
+        Wait.UntilAsync(
             () => CommandRun.OfAsync([.. arguments, "--endpoints", Endpoint(Names[0])]),
             run => run.Code == 0
         );

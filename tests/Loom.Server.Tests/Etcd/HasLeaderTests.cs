@@ -4,6 +4,7 @@ using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
 using Loom.Server.Tests.Hosting;
+using Loom.TestSupport;
 using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
 
 namespace Loom.Server.Tests.Etcd;
@@ -178,13 +179,13 @@ internal sealed class HasLeaderTests
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch = await WatchAsync(channels[last], Asking);
         Task<bool> next = watch.ResponseStream.MoveNext(default);
         await cluster.StopAsync(leader);
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             async () =>
                 await FaultAsync(async () =>
                     await new KV.KVClient(channels[last]).PutAsync(new PutRequest { Key = Key("a") })
                 ),
             fault => fault.Length == 0,
-            () => cluster.Errors
+            _ => cluster.Errors
         );
         Assert.That(await next, Is.True, "the stream went through the change of leader");
         Task<bool> cut = watch.ResponseStream.MoveNext(default);

@@ -9,6 +9,7 @@ using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Etcd.Gateway;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestSupport;
 using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
 using Permission = Loom.AspNetCore.Etcd.Protos.Permission;
 
@@ -44,13 +45,13 @@ internal sealed class RecipeTests
         Task waiting = locks
             .LockAsync(new Locks.LockRequest { Name = B("a") }, cancellationToken: cancel.Token)
             .ResponseAsync;
-        await UntilAsync(async () => (await node.Store.Leases.ListAsync()).Ids.Count == 2);
+        await Wait.UntilAsync(async () => (await node.Store.Leases.ListAsync()).Ids.Count == 2);
         await cancel.CancelAsync();
         Assert.That(
             (await Assert.ThrowsAsync<RpcException>(() => waiting))!.StatusCode,
             Is.EqualTo(StatusCode.Cancelled)
         );
-        await UntilAsync(async () => (await node.Store.Leases.ListAsync()).Ids.Count == 1);
+        await Wait.UntilAsync(async () => (await node.Store.Leases.ListAsync()).Ids.Count == 1);
         Assert.That((await node.Kv.RangeAsync(Prefix("a/"))).Count, Is.EqualTo(1));
     }
 
@@ -72,7 +73,7 @@ internal sealed class RecipeTests
         Task<Locks.LockResponse> first = locks
             .LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 2 }, cancellationToken: tokens[0])
             .ResponseAsync;
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
         Task<Locks.LockResponse> second = locks
             .LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 2 }, cancellationToken: tokens[1])
             .ResponseAsync;
@@ -105,14 +106,14 @@ internal sealed class RecipeTests
             )
         )!;
         Assert.That(late.StatusCode, Is.EqualTo(StatusCode.DeadlineExceeded));
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 1);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 1);
         Task waiting = locks.LockAsync(new Locks.LockRequest { Name = B("a"), Lease = 3 }, Timeout).ResponseAsync;
         AsyncServerStreamingCall<LeaderResponse> observing = new Election.ElectionClient(node.Channel).Observe(
             new LeaderRequest { Name = B("e") },
             Timeout
         );
         Task<bool> observed = observing.ResponseStream.MoveNext(CancellationToken.None);
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
         await node.Server.StopAsync(CancellationToken.None);
         Assert.That(
             (await Assert.ThrowsAsync<RpcException>(() => waiting))!.StatusCode,
@@ -148,7 +149,7 @@ internal sealed class RecipeTests
                 Timeout
             )
             .ResponseAsync;
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 3);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 3);
         await node.Store.Leases.RevokeAsync(2);
         await node.Store.Leases.RevokeAsync(3);
         Assert.That(
@@ -172,14 +173,14 @@ internal sealed class RecipeTests
         await using TestNode node = await TestNode.StartAsync();
         LockHandle library = await new LoomLock(node.Store, "shared").AcquireAsync();
         using Process ctl = Start(node.Endpoint, "lock", "shared");
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 2);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 2);
         await GrantAsync(node.Channel, 5);
         Task<Locks.LockResponse> service = new Locks.Lock.LockClient(node.Channel)
             .LockAsync(new Locks.LockRequest { Name = B("shared"), Lease = 5 }, Timeout)
             .ResponseAsync;
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 3);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 3);
         Task<LockHandle> again = new LoomLock(node.Store, "shared").AcquireAsync().AsTask();
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 4);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("shared/"))).Count == 4);
         Assert.That(service.IsCompleted, Is.False);
         await library.DisposeAsync();
         Assert.That(
@@ -207,7 +208,7 @@ internal sealed class RecipeTests
         Assert.That(await follower.StandardOutput.ReadLineAsync(), Does.StartWith("boss/"));
         Assert.That(await follower.StandardOutput.ReadLineAsync(), Is.EqualTo("library"));
         using Process candidate = Start(node.Endpoint, "elect", "boss", "ctl");
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("boss/"))).Count == 2);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("boss/"))).Count == 2);
         await library.DisposeAsync();
         Assert.That(await candidate.StandardOutput.ReadLineAsync(), Does.StartWith("boss/"));
         Assert.That(await follower.StandardOutput.ReadLineAsync(), Does.StartWith("boss/"));
@@ -272,10 +273,10 @@ internal sealed class RecipeTests
         using CancellationTokenSource cancel = new();
         using StringContent body = new("""{"name":"YQ==","lease":"2"}""");
         Task waiting = http.PostAsync(new Uri("/v3/lock/lock", UriKind.Relative), body, cancel.Token);
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 2);
         await cancel.CancelAsync();
         Assert.That(async () => await waiting, Throws.InstanceOf<OperationCanceledException>());
-        await UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 1);
+        await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 1);
     }
 
     [Test]
@@ -496,7 +497,7 @@ internal sealed class RecipeTests
         }
 
         Task KeysAsync(string prefix, long count) =>
-            UntilAsync(async () => (await kv.RangeAsync(Prefix(prefix))).Count == count);
+            Wait.UntilAsync(async () => (await kv.RangeAsync(Prefix(prefix))).Count == count);
     }
 
     private static ByteString B(string text) => ByteString.CopyFromUtf8(text);
@@ -529,15 +530,5 @@ internal sealed class RecipeTests
     {
         using Process kill = Process.Start("kill", ["-INT", process.Id.ToString(CultureInfo.InvariantCulture)])!;
         process.WaitForExit(10_000);
-    }
-
-    private static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!await condition())
-        {
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), "it does not come to that");
-            await Task.Delay(10);
-        }
     }
 }

@@ -5,6 +5,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestSupport;
 using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
 
 namespace Loom.Server.Tests.Etcd;
@@ -322,7 +323,7 @@ internal sealed class WatchTests
 
         Assert.That(node.Store.Status.Watches, Is.EqualTo(200));
         calls.ForEach(call => call.Dispose());
-        await UntilAsync(() => node.Store.Status.Watches == 0);
+        await Wait.UntilAsync(() => node.Store.Status.Watches == 0);
     }
 
     /// <summary>A client that takes nothing holds up nobody, and misses nothing when it reads on.</summary>
@@ -400,16 +401,6 @@ internal sealed class WatchTests
 
     private static async Task PutAsync(TestNode node, string key, string value) =>
         await node.Kv.PutAsync(new PutRequest { Key = Bytes(key), Value = Bytes(value) });
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        long end = Environment.TickCount64 + 60_000;
-        while (!condition())
-        {
-            Assert.That(Environment.TickCount64, Is.LessThan(end));
-            await Task.Delay(10);
-        }
-    }
 
     /// <summary>One stream, its responses as text: #watch @header revision what.</summary>
     internal sealed class WatchCall(TestNode node) : IDisposable

@@ -45,7 +45,7 @@ internal sealed class DashboardLimitsTests
         Assert.That(await StatusAsync("keys"), Is.EqualTo(HttpStatusCode.OK), "a small answer takes no room");
 
         Assert.That(await unread.Content.ReadAsStringAsync(), Does.Contain("\"size\":262144"));
-        await ServedCluster.UntilAsync(() => StatusAsync("value"), status => status == HttpStatusCode.OK);
+        await Wait.UntilAsync(() => StatusAsync("value"), status => status == HttpStatusCode.OK);
     }
 
     /// <summary>Over HTTP/2, whose window of 64 KiB holds back a response that is not read.</summary>

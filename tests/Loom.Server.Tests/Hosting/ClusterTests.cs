@@ -64,7 +64,7 @@ internal sealed class ClusterTests
         ];
         try
         {
-            await WaitUntilAsync(
+            await Wait.UntilAsync(
                 () => errors.All(e => e.Read().Contains("ready:", StringComparison.Ordinal)),
                 () => string.Join("\n", errors.Select(e => e.Read()))
             );
@@ -177,7 +177,7 @@ internal sealed class ClusterTests
     private static async Task<MemberListResponse> ListOnceUrlsAreKnownAsync(GrpcChannel channel)
     {
         MemberListResponse list = new();
-        await WaitUntilAsync(
+        await Wait.UntilAsync(
             () =>
             {
                 list = new Cluster.ClusterClient(channel).MemberList(new MemberListRequest { Linearizable = true });
@@ -224,15 +224,5 @@ internal sealed class ClusterTests
         Assert.That(lines.Count(l => l.Split('\t') is [_, _, "leader", ..]), Is.EqualTo(1));
         Assert.That(lines.Count(l => l.Contains("no answer", StringComparison.Ordinal)), Is.Zero);
         Assert.That(lines[^1], Is.EqualTo("You can lose any one datacenter."));
-    }
-
-    private static async Task WaitUntilAsync(Func<bool> condition, Func<string> otherwise)
-    {
-        DateTime end = DateTime.UtcNow.AddSeconds(60);
-        while (!condition())
-        {
-            Assert.That(DateTime.UtcNow, Is.LessThan(end), otherwise());
-            await Task.Delay(50);
-        }
     }
 }

@@ -74,7 +74,7 @@ internal sealed class ServedCluster : IAsyncDisposable
 
     /// <summary>All members that were started have said so.</summary>
     public Task ReadyAsync() =>
-        UntilAsync(
+        Wait.UntilAsync(
             () =>
                 Task.FromResult(
                     Enumerable
@@ -96,24 +96,6 @@ internal sealed class ServedCluster : IAsyncDisposable
         await node.WaitAsync(TimeSpan.FromSeconds(60));
         stops[i]!.Dispose();
         nodes[i] = null;
-    }
-
-    /// <summary>Asks until the response is good; fails after a minute.</summary>
-    public static async Task<T> UntilAsync<T>(Func<Task<T>> get, Func<T, bool> good, Func<string>? told = null)
-    {
-        for (int i = 0; i < 1_200; i++)
-        {
-            T got = await get();
-            if (good(got))
-            {
-                return got;
-            }
-
-            await Task.Delay(50);
-        }
-
-        Assert.Fail("it did not come to that. " + told?.Invoke());
-        throw new InvalidOperationException();
     }
 
     public async ValueTask DisposeAsync()

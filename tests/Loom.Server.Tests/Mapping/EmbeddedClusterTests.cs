@@ -37,7 +37,7 @@ internal sealed class EmbeddedClusterTests
         await Task.WhenAll(members.Select(member => (member.App = Sample(member.Builder)).StartAsync()));
         foreach (WebMember member in members)
         {
-            await ServedCluster.UntilAsync(
+            await Wait.UntilAsync(
                 () => member.AskAsync(member.Web + "/readyz"),
                 response =>
                     response.Status == HttpStatusCode.OK
@@ -52,7 +52,7 @@ internal sealed class EmbeddedClusterTests
     [Test]
     public async Task Status_finds_all_members_from_one_address()
     {
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () => CommandRun.OfAsync("status", "-o", "json", "--endpoints", members[0].Client),
             run => run.Code == 0 && Reached(run.Output) == members.Length
         );
@@ -112,7 +112,7 @@ internal sealed class EmbeddedClusterTests
     [Test]
     public async Task Only_the_member_on_every_address_warns()
     {
-        await ServedCluster.UntilAsync(() => Task.FromResult(Warns(members[2])), warns => warns);
+        await Wait.UntilAsync(() => Task.FromResult(Warns(members[2])), warns => warns);
         Assert.That(members.Select(Warns), Is.EqualTo(new[] { false, false, true }));
         Assert.That(members.SelectMany(member => member.Log.Lines), Has.None.Contains("HTTP/2"));
 

@@ -4,6 +4,7 @@ using Loom.Server.Certificates;
 using Loom.Server.Errors;
 using Loom.Server.Tests.Cli;
 using Loom.Server.Tests.Hosting;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Tls;
 
@@ -49,7 +50,7 @@ internal sealed class PeerTlsClusterTests
 
             // The writer takes the members in turn, so each of them acknowledges a write after each renewal.
             int wanted = acknowledged.Count + ServedCluster.Count + 1;
-            await ServedCluster.UntilAsync(
+            await Wait.UntilAsync(
                 () => Task.FromResult(acknowledged.Count),
                 count => count >= wanted,
                 () => cluster.Errors
@@ -74,7 +75,7 @@ internal sealed class PeerTlsClusterTests
         await cluster.ReadyAsync();
         await cluster.StopAsync(2);
         Start(cluster, 2, "others");
-        CommandRun status = await ServedCluster.UntilAsync(
+        CommandRun status = await Wait.UntilAsync(
             () => CommandRun.OfAsync(["status", "--endpoints", cluster.Endpoint(0), .. Client(cluster)]),
             run => run.Output.Contains("east1 has no connection with south1: its certificate", StringComparison.Ordinal)
         );
@@ -84,7 +85,7 @@ internal sealed class PeerTlsClusterTests
         // With a certificate of the right CA the trouble is gone.
         await cluster.StopAsync(2);
         Start(cluster, 2, "certs");
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () => CommandRun.OfAsync(["status", "--endpoints", cluster.Endpoint(0), .. Client(cluster)]),
             run =>
                 !run.Output.Contains("has no connection with", StringComparison.Ordinal)

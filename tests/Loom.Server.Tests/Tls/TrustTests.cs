@@ -44,7 +44,7 @@ internal sealed class TrustTests
         await cluster.ReadyAsync();
 
         string[] client = ["--endpoints", cluster.ClientUrl(0), "--cacert", folder["ca.crt"], "--user", "root:secret"];
-        await ServedCluster.UntilAsync(
+        await Wait.UntilAsync(
             () => CommandRun.OfAsync(["status", .. client]),
             run =>
                 cleartext.Pending()
@@ -102,10 +102,10 @@ internal sealed class TrustTests
 
         await cluster.ReadyAsync();
         Task<CommandRun> StatusAsync(string line) =>
-            ServedCluster.UntilAsync(
+            Wait.UntilAsync(
                 () => CommandRun.OfAsync("status", "--endpoints", cluster.Endpoint(0)),
                 run => run.Code == 8 && run.Output.Contains(line, StringComparison.Ordinal),
-                () => cluster.Errors
+                _ => cluster.Errors
             );
         string warning = $"The peer certificate in {folder["south.crt"]} expires at";
         Assert.That((await StatusAsync("south1 has a warning.")).Output, Does.Contain("south1: " + warning));
@@ -121,7 +121,7 @@ internal sealed class TrustTests
         using HttpRequestMessage request = new(HttpMethod.Post, cluster.ClientUrl(0) + "/loom/api/stream");
         using HttpResponseMessage stream = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
         using StreamReader frames = new(await stream.Content.ReadAsStreamAsync());
-        await ServedCluster.UntilAsync(frames.ReadLineAsync, line => line!.Contains(warning, StringComparison.Ordinal));
+        await Wait.UntilAsync(frames.ReadLineAsync, line => line!.Contains(warning, StringComparison.Ordinal));
 
         await File.WriteAllTextAsync(folder["ca.crt"], kept);
         await StatusAsync("south1 is cut off.");

@@ -52,10 +52,10 @@ internal sealed class OtlpReceiver : IAsyncDisposable
 
     /// <summary>The spans of a trace, once they include all these names.</summary>
     public Task<ReceivedSpan[]> TraceAsync(string trace, params string[] names) =>
-        ServedCluster.UntilAsync(
+        Wait.UntilAsync(
             () => Task.FromResult(spans.Where(span => span.Trace == trace).ToArray()),
             found => !names.Except(found.Select(span => span.Name)).Any(),
-            () => string.Join(", ", spans.Select(span => span.Name))
+            _ => string.Join(", ", spans.Select(span => span.Name))
         );
 
     public ValueTask DisposeAsync() => server.DisposeAsync();

@@ -137,7 +137,7 @@ internal sealed class TraceExportTests
     private static async Task WhyNamesTheLinkAsync(ProcessCluster cluster)
     {
         string[] why = ["why", "--endpoints", cluster.Endpoint("east1"), "--timeout", "60s", "--limit", "100"];
-        CommandRun text = await ServedCluster.UntilAsync(
+        CommandRun text = await Wait.UntilAsync(
             async () =>
             {
                 await PutAsync(cluster.Channel("west1"), null);

@@ -198,7 +198,7 @@ internal sealed class AuditFeedTests : AuditFixture
         await PutAsync(cluster[0], "missed");
         await cluster[1].ReadBarrierAsync();
         await cluster.StartAsync(2);
-        await ThreeMembers.UntilAsync(() => cluster[2].Status.Revision == cluster[0].Status.Revision);
+        await Wait.UntilAsync(() => cluster[2].Status.Revision == cluster[0].Status.Revision);
         await PutAsync(cluster[0], "after");
 
         Assert.That(

@@ -206,7 +206,7 @@ internal sealed class AuditGapTests : AuditFixture
     private static Task CheckpointAsync(LoomStore store)
     {
         long applied = store.Status.Raft.AppliedIndex;
-        return ThreeMembers.UntilAsync(() => store.Status.Raft.CheckpointIndex >= applied);
+        return Wait.UntilAsync(() => store.Status.Raft.CheckpointIndex >= applied);
     }
 
     private async Task WriteAsync(string key)

@@ -44,13 +44,4 @@ internal abstract class BackupFolderTest
 
     /// <summary>The scheduled backups by their names alone: it opens no file that a member may be writing or deleting.</summary>
     protected BackupName[] Scheduled() => [.. Names().Select(BackupName.Parse).OfType<BackupName>()];
-
-    protected static async Task UntilAsync(Func<bool> condition, string what)
-    {
-        for (int tries = 0; !condition(); tries++)
-        {
-            Assert.That(tries, Is.LessThan(6_000), $"waited two minutes for {what}");
-            await Task.Delay(20);
-        }
-    }
 }

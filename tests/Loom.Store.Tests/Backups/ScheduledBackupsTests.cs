@@ -48,7 +48,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
             }
 
             hash = await store.Maintenance.HashAsync();
-            await UntilAsync(() => Scheduled().Any(name => name.Revision == hash.Revision.Number), "a backup");
+            await Wait.UntilAsync(() => Scheduled().Any(name => name.Revision == hash.Revision.Number), "a backup");
             await host.StopAsync();
         }
 
@@ -68,7 +68,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         BackupName recent = Rename(first, TimeSpan.FromHours(1));
         await using (await LoomStore.OpenAsync(Options("24h")))
         {
-            await UntilAsync(() => Metric(LastSuccess) > 0, "the metric");
+            await Wait.UntilAsync(() => Metric(LastSuccess) > 0, "the metric");
             await Task.Delay(500);
             Assert.That(Metric(LastSuccess), Is.EqualTo(recent.Time.ToUnixTimeSeconds()));
             Assert.That(Names(), Is.EqualTo(new[] { recent.ToString() }));
@@ -90,7 +90,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         RecordedLog log = new(LogLevel.Information);
         options.LoggerFactory = log;
         await using LoomStore empty = await LoomStore.OpenAsync(options);
-        await UntilAsync(
+        await Wait.UntilAsync(
             () => log.Lines.Any(line => line.Contains("test restore", StringComparison.Ordinal)),
             "a backup"
         );
@@ -109,12 +109,12 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         node.Fault = _ => new RaftException(RaftErrorCode.NoQuorum, "none");
         store.Replica.Backups = ScheduledBackups.Start(store.Replica);
 
-        await UntilAsync(() => Metric(Failures) > 0, "a failure");
+        await Wait.UntilAsync(() => Metric(Failures) > 0, "a failure");
         Assert.That(errors.Lines.First(), Does.Contain("cannot confirm that it has the newest writes"));
         Assert.That((Names().Length, Metric(LastSuccess)), Is.EqualTo((0, (long?)0)));
 
         node.Fault = null;
-        await UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
+        await Wait.UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
         Assert.That(Scheduled(), Is.Not.Empty);
     }
 
@@ -136,7 +136,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
 
         store.Replica.Backups = ScheduledBackups.Start(store.Replica);
 
-        await UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
+        await Wait.UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
         Assert.That(Scheduled().Single().Time, Is.EqualTo(asked));
     }
 
@@ -148,18 +148,18 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         LoomOptions options = Options("1s");
         options.LoggerFactory = errors;
         await using LoomStore store = await LoomStore.OpenAsync(options);
-        await UntilAsync(() => Metric(Failures) > 0, "a failure");
+        await Wait.UntilAsync(() => Metric(Failures) > 0, "a failure");
 
         File.Move(KeyFile, KeyFile + ".away");
-        await UntilAsync(() => errors.Lines.Any(line => line.Contains(KeyFile, StringComparison.Ordinal)), "the key");
+        await Wait.UntilAsync(() => errors.Lines.Any(line => line.Contains(KeyFile, StringComparison.Ordinal)), "the key");
         File.Delete(Folder);
         long? failures = Metric(Failures);
-        await UntilAsync(() => Metric(Failures) > failures + 1, "more failures");
+        await Wait.UntilAsync(() => Metric(Failures) > failures + 1, "more failures");
         Assert.That(Names(), Is.Empty, "no backup is written without its key");
         await store.PutAsync("a"u8.ToArray(), Secret);
 
         File.Move(KeyFile + ".away", KeyFile);
-        await UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
+        await Wait.UntilAsync(() => Metric(LastSuccess) > 0, "a backup");
     }
 
     [Test]
@@ -178,7 +178,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
     private async Task<BackupName> RunUntilAsync(LoomOptions options, int count)
     {
         await using LoomStore store = await LoomStore.OpenAsync(options);
-        await UntilAsync(() => Scheduled().Length == count, "a backup");
+        await Wait.UntilAsync(() => Scheduled().Length == count, "a backup");
         return Scheduled().MaxBy(name => name.Time)!;
     }
 

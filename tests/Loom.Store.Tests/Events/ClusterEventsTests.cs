@@ -51,7 +51,7 @@ internal sealed class ClusterEventsTests
             await store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
             await UntilAsync(store, e => e.Name == "JournalNotKept");
             Directory.Delete(JournalPath);
-            await ThreeMembers.UntilAsync(() => File.Exists(JournalPath) && new FileInfo(JournalPath).Length >= 1024);
+            await Wait.UntilAsync(() => File.Exists(JournalPath) && new FileInfo(JournalPath).Length >= 1024);
         }
 
         await using LoomStore again = await OpenAsync();
@@ -83,7 +83,7 @@ internal sealed class ClusterEventsTests
         await UntilAsync(cluster[0], e => e is { Name: "LeaderElected", Member: "m1", Datacenter: "dc1" });
 
         // The journal of m1 must have seen m2 connected. Its next look comes with a change that it reports.
-        await ThreeMembers.UntilAsync(() => cluster[1].Status.Raft.Peers.All(peer => peer.Connected));
+        await Wait.UntilAsync(() => cluster[1].Status.Raft.Peers.All(peer => peer.Connected));
         Member added = await cluster[0].Cluster.AddAsync("m3", ["http://127.0.0.1:1"], "dc3", MemberRole.Learner);
         await UntilAsync(cluster[0], e => e is { Name: "MemberAdded", Member: "m1" } && e.Text.Contains("m3 in dc3"));
         await cluster[0].Cluster.RemoveAsync(added.Id);
@@ -104,16 +104,8 @@ internal sealed class ClusterEventsTests
         await UntilAsync(cluster[0], e => e is { Name: "QuorumLost", Member: "m0" });
     }
 
-    private static async Task UntilAsync(LoomStore store, Func<LoomEvent, bool> wanted)
-    {
-        using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
-        IReadOnlyList<LoomEvent> events;
-        while (!(events = await store.Diagnostics.EventsAsync(default)).Any(wanted))
-        {
-            Assert.That(limit.IsCancellationRequested, Is.False, string.Join('\n', events));
-            await Task.Delay(50);
-        }
-    }
+    private static async Task UntilAsync(LoomStore store, Func<LoomEvent, bool> wanted) =>
+        await Wait.UntilAsync(async () => await store.Diagnostics.EventsAsync(default), events => events.Any(wanted), events => string.Join('\n', events));
 
     private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
 }

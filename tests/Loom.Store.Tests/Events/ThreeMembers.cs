@@ -25,17 +25,8 @@ internal sealed class ThreeMembers(string root, Action<LoomOptions> configure) :
             await cluster.StartAsync(i);
         }
 
-        await UntilAsync(() => cluster.stores.All(store => !store!.Status.Raft.Leader.IsNone));
+        await Wait.UntilAsync(() => cluster.stores.All(store => !store!.Status.Raft.Leader.IsNone));
         return cluster;
-    }
-
-    public static async Task UntilAsync(Func<bool> condition)
-    {
-        for (int tries = 0; !condition(); tries++)
-        {
-            Assert.That(tries, Is.LessThan(6000), "the condition did not come true");
-            await Task.Delay(20);
-        }
     }
 
     public async Task StartAsync(int member)

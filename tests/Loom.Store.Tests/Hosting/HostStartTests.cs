@@ -113,7 +113,7 @@ internal sealed class HostStartTests
         );
         await using LoomStore second = await LoomStore.OpenAsync(Of(1));
         await using LoomStore third = await LoomStore.OpenAsync(Of(2));
-        await UntilAsync(() =>
+        await Wait.UntilAsync(() =>
             new[] { second, third }.All(store =>
                 store.Status is { Raft.ClusterId: not 0, Configuration.IsJoint: false, Keys: 1 } status
                 && status.Configuration.Voters.Count() == 3
@@ -126,9 +126,9 @@ internal sealed class HostStartTests
 
         Directory.Delete(Of(0).DataDirectory, recursive: true);
         await using LoomStore emptied = await LoomStore.OpenAsync(Of(0));
-        await UntilAsync(() => emptied.Status.Raft.AppliedIndex > 0);
+        await Wait.UntilAsync(() => emptied.Status.Raft.AppliedIndex > 0);
         Assert.That(emptied.Status.Raft.ClusterId, Is.EqualTo(second.Status.Raft.ClusterId));
-        await UntilAsync(() => emptied.Status.Keys == 1);
+        await Wait.UntilAsync(() => emptied.Status.Keys == 1);
     }
 
     private IHost Build(Action<LoomOptions> configure, Action<LoomBuilder>? more = null)
@@ -147,21 +147,6 @@ internal sealed class HostStartTests
     private static Task<HealthReport> CheckAsync(IHost host) =>
         host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
 
-    private static async Task UntilAsync(IHost host, HealthStatus ready)
-    {
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
-        while ((await CheckAsync(host)).Entries["loom-ready"].Status != ready)
-        {
-            await Task.Delay(10, limit.Token);
-        }
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
-        while (!condition())
-        {
-            await Task.Delay(10, limit.Token);
-        }
-    }
+    private static Task UntilAsync(IHost host, HealthStatus ready) =>
+        Wait.UntilAsync(async () => (await CheckAsync(host)).Entries["loom-ready"].Status == ready);
 }

@@ -28,7 +28,7 @@ internal sealed class LeaderServiceTests
         for (int left = 3; left > 0; left--)
         {
             int terms = 4 - left;
-            await UntilAsync(() =>
+            await Wait.UntilAsync(() =>
                 journal.Began(nameof(Worker)) == terms
                 && journal.Began(nameof(Other)) >= 1
                 && journal.Running.Count == 1
@@ -63,11 +63,11 @@ internal sealed class LeaderServiceTests
                 options.MaxRestartDelay = TimeSpan.FromMilliseconds(100);
             })
         );
-        await UntilAsync(() => journal.Running.Count == 1);
+        await Wait.UntilAsync(() => journal.Running.Count == 1);
         Assert.That(journal.Began(nameof(Worker)), Is.EqualTo(4), "three failed");
         Worker first = journal.Running.Single();
         await store.DeleteAsync(KeyRange.Prefix("work/"));
-        await UntilAsync(() => first.Stopped && journal.Running.Count == 1 && journal.Running.Single() != first);
+        await Wait.UntilAsync(() => first.Stopped && journal.Running.Count == 1 && journal.Running.Single() != first);
         Assert.That(journal.Running.Single().Lead!.Token, Is.GreaterThan(first.Lead!.Token));
         await host.StopAsync();
     }
@@ -83,7 +83,7 @@ internal sealed class LeaderServiceTests
         );
         await Task.Delay(100);
         node.Fault = null;
-        await UntilAsync(() => journal.Running.Count == 1);
+        await Wait.UntilAsync(() => journal.Running.Count == 1);
         await host.StopAsync();
     }
 
@@ -112,7 +112,7 @@ internal sealed class LeaderServiceTests
             }
 
             Place preferred = PlaceOf(hosts[2]);
-            await UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
+            await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
 
             // Through the quorum: this member may be the last to open its state.
             RangeQuery first = new(KeyRange.Prefix("work/"))
@@ -129,10 +129,10 @@ internal sealed class LeaderServiceTests
             // Away, and back.
             await hosts[2].StopAsync();
             hosts[2].Dispose();
-            await UntilAsync(() => journal.Running is [Worker worker] && worker.Host != preferred);
+            await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host != preferred);
             hosts[2] = await HostAsync(2);
             preferred = PlaceOf(hosts[2]);
-            await UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
+            await Wait.UntilAsync(() => journal.Running is [Worker worker] && worker.Host == preferred);
             Assert.That(journal.MostAtOnce, Is.EqualTo(1));
         }
         finally
@@ -175,17 +175,6 @@ internal sealed class LeaderServiceTests
     }
 
     private static Place PlaceOf(IHost host) => host.Services.GetRequiredService<Place>();
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!condition() && DateTime.UtcNow < until)
-        {
-            await Task.Delay(5);
-        }
-
-        Assert.That(condition());
-    }
 
     private sealed class Place;
 

@@ -42,14 +42,14 @@ internal sealed class StoreConfigurationTests
                 .Put(B("config/Logging/Sinks/0"), B("file"))
                 .Put(B("config/Logging/Sinks/1"), B("console"))
         );
-        await UntilAsync(() => configuration["Logging:Sinks:1"] == "console" && Volatile.Read(ref reloads) > 0);
+        await Wait.UntilAsync(() => configuration["Logging:Sinks:1"] == "console" && Volatile.Read(ref reloads) > 0);
         Assert.That((configuration["Logging:Level"], reloads), Is.EqualTo(((string?)null, 1)));
         Assert.That(
             configuration.GetSection("Logging:Sinks").GetChildren().Select(child => child.Value),
             Is.EqualTo(new[] { "file", "console" })
         );
         await store.DeleteAsync(KeyRange.Prefix("config/"));
-        await UntilAsync(() => !configuration.AsEnumerable().Any());
+        await Wait.UntilAsync(() => !configuration.AsEnumerable().Any());
         (configuration as IDisposable)?.Dispose();
     }
 
@@ -68,7 +68,7 @@ internal sealed class StoreConfigurationTests
             await store.Maintenance.CompactAsync(at = await PutAsync(store, "config/a", $"{i}"));
         }
 
-        await UntilAsync(() => configuration["a"] == "49");
+        await Wait.UntilAsync(() => configuration["a"] == "49");
         configuration.Reload();
         Assert.That(configuration["a"], Is.EqualTo("49"));
         await store.DisposeAsync();
@@ -97,10 +97,10 @@ internal sealed class StoreConfigurationTests
         await using LoomStore store = ImmediateNode.OpenStore();
         await PutAsync(store, "config/a", "1");
         later.Open(store.Replica);
-        await UntilAsync(() => configuration["a"] == "1");
+        await Wait.UntilAsync(() => configuration["a"] == "1");
         Assert.That(faults, Is.Not.Empty.And.All.EqualTo(LoomErrorCode.Stopped));
         await PutAsync(store, "config/a", "2");
-        await UntilAsync(() => configuration["a"] == "2");
+        await Wait.UntilAsync(() => configuration["a"] == "2");
         (configuration as IDisposable)?.Dispose();
     }
 
@@ -129,12 +129,12 @@ internal sealed class StoreConfigurationTests
                 })
             .Build();
         await store.TransactAsync(t => t.Put(B("config/a"), Binary).Put(B("config/b"), B("2")));
-        await UntilAsync(() => configuration["b"] == "2");
+        await Wait.UntilAsync(() => configuration["b"] == "2");
         Assert.That(configuration["a"], Is.EqualTo("1"));
         Assert.That(faults.Single(), Does.Contain("the value of config/a"));
         await store.PutAsync((byte[])[.. B("config/"), .. Binary], B("x"));
         await PutAsync(store, "config/a", "3");
-        await UntilAsync(() => configuration["a"] == "3");
+        await Wait.UntilAsync(() => configuration["a"] == "3");
         Assert.That(faults, Has.Count.EqualTo(2).And.Some.Contains("fffe00"));
         (configuration as IDisposable)?.Dispose();
     }
@@ -153,9 +153,9 @@ internal sealed class StoreConfigurationTests
             () => throw new FormatException("no number")
         );
         await PutAsync(store, "config/a", "2");
-        await UntilAsync(() => configuration["a"] == "2");
+        await Wait.UntilAsync(() => configuration["a"] == "2");
         await PutAsync(store, "config/a", "3");
-        await UntilAsync(() => configuration["a"] == "3");
+        await Wait.UntilAsync(() => configuration["a"] == "3");
         Assert.That(
             faults,
             Is.Not.Empty.And.All.Contains(
@@ -178,7 +178,7 @@ internal sealed class StoreConfigurationTests
             .Build();
         Assert.That(configuration["A:X"], Is.EqualTo("lower"));
         await store.DeleteAsync(KeyRange.Single(B("c.a.x")));
-        await UntilAsync(() => configuration["a:x"] == "upper");
+        await Wait.UntilAsync(() => configuration["a:x"] == "upper");
         Assert.That(configuration.AsEnumerable().Select(pair => pair.Key), Is.EquivalentTo(new[] { "A", "A:x" }));
         (configuration as IDisposable)?.Dispose();
     }
@@ -210,7 +210,7 @@ internal sealed class StoreConfigurationTests
             await host.StartAsync();
             Assert.That(host.Services.GetRequiredService<Seen>().Max, Is.EqualTo("7"));
             await PutAsync(host.Services.GetRequiredService<ILoomStore>(), "config/Rates/Max", "8");
-            await UntilAsync(() => builder.Configuration["Rates:Max"] == "8");
+            await Wait.UntilAsync(() => builder.Configuration["Rates:Max"] == "8");
             await host.StopAsync();
 
             // What would be told is told by the thread that follows, a moment later.
@@ -267,8 +267,8 @@ internal sealed class StoreConfigurationTests
 
             await using LoomStore other = await LoomStore.OpenAsync(Options("b"));
             await PutAsync(other, "config/Rates/Max", "7");
-            await UntilAsync(() => builder.Configuration["Rates:Max"] == "7");
-            await UntilAsync(() =>
+            await Wait.UntilAsync(() => builder.Configuration["Rates:Max"] == "7");
+            await Wait.UntilAsync(() =>
                 health.CheckHealthAsync().GetAwaiter().GetResult().Entries["loom-ready"].Status == HealthStatus.Healthy
             );
             await host.StopAsync();
@@ -283,17 +283,6 @@ internal sealed class StoreConfigurationTests
 
     private static async Task<Revision> PutAsync(ILoomStore store, string key, string value) =>
         await store.PutAsync(B(key), B(value));
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!condition() && DateTime.UtcNow < until)
-        {
-            await Task.Delay(5);
-        }
-
-        Assert.That(condition());
-    }
 
     private sealed class Seen
     {

@@ -120,7 +120,7 @@ internal sealed class JobFaultTests
                 await EnqueueAsync(store, id);
             }
 
-            await UntilAsync(
+            await Wait.UntilAsync(
                 async () =>
                 {
                     await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));

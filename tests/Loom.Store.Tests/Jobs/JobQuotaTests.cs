@@ -55,7 +55,7 @@ internal sealed class JobQuotaTests
         await test.AdvanceAsync(TimeSpan.FromSeconds(10));
 
         // The tasks look by the real clock, and take the alarm back.
-        await UntilAsync(() => Task.FromResult(test.Store.Status.Alarms.Count == 0), "the alarm has ended");
+        await Wait.UntilAsync(() => Task.FromResult(test.Store.Status.Alarms.Count == 0), "the alarm has ended");
         await test.Store.PutAsync("data", new byte[100_000]);
     }
 

@@ -136,7 +136,7 @@ internal sealed class JobResponseTests
         );
         await jobs.EnqueueAsync(default);
         await (waiting ?? worker.NextAsync());
-        await UntilAsync(async () => (await jobs.IdsAsync(JobState.Running)).Length == 1, "the old lease is revoked");
+        await Wait.UntilAsync(async () => (await jobs.IdsAsync(JobState.Running)).Length == 1, "the old lease is revoked");
     }
 
     [Test]
@@ -150,7 +150,7 @@ internal sealed class JobResponseTests
             new JobWorkerOptions { LoggerFactory = logs }
         );
         await service.StartAsync(default);
-        await UntilAsync(
+        await Wait.UntilAsync(
             () => Task.FromResult(logs.Calls > 1 || service.ExecuteTask!.IsCompleted),
             "the fault is logged"
         );

@@ -55,7 +55,7 @@ internal sealed class JobRunnerTests
             stop.Token
         );
 
-        await UntilAsync(async () => running.IsCompleted || await IsDoneAsync(first), "the first job is done");
+        await Wait.UntilAsync(async () => running.IsCompleted || await IsDoneAsync(first), "the first job is done");
         await stop.CancelAsync();
         await running.WaitAsync(Limit);
         Assert.That(await IsDoneAsync(first));

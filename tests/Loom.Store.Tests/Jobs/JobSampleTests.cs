@@ -49,7 +49,7 @@ internal sealed class JobSampleTests
         using IHost host = builder.Build();
         await host.StartAsync(ct);
         await exports.UntilAsync("request-7", JobState.Done);
-        await UntilAsync(async () => (await exports.ListSchedulesAsync(ct)).Count == 1, "the schedule is stored");
+        await Wait.UntilAsync(async () => (await exports.ListSchedulesAsync(ct)).Count == 1, "the schedule is stored");
         await test.AdvanceAsync(TimeSpan.FromMinutes(1), ct);
         await exports.UntilAsync("nightly@2000-01-01T02:30:00Z", JobState.Done);
         await host.StopAsync(ct);
@@ -98,7 +98,7 @@ internal sealed class JobSampleTests
         await Task.Delay(50);
         cluster.Heal();
         LoomJobs jobs = new(cluster["west"], "q");
-        await UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 1, "the schedule is stored");
+        await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 1, "the schedule is stored");
         await host.StopAsync();
     }
 

@@ -53,7 +53,7 @@ internal sealed class JobScheduleTests
         Assert.That(test.Store.Status.Revision, Is.EqualTo(before), "the same schedule writes nothing");
 
         await using JobWorker worker = jobs.OpenWorker();
-        await UntilAsync(async () => (await jobs.ListSchedulesAsync())[0].Next.Hour == 4, "it has caught up");
+        await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync())[0].Next.Hour == 4, "it has caught up");
         Assert.That(
             await jobs.IdsAsync(),
             Is.EqualTo(hours.Split(' ').Select(hour => $"report@2000-01-01T{hour}:00:00Z"))

@@ -94,7 +94,7 @@ internal sealed class JobSurvivalTests
         if (way == "fails early")
         {
             host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-            await UntilAsync(
+            await Wait.UntilAsync(
                 async () => (await jobs.InfoAsync(way)).State != JobState.Running,
                 "the handler has ended"
             );
@@ -137,20 +137,20 @@ internal sealed class JobSurvivalTests
             );
             if (victims.Count >= 2 && (await jobs.InfoAsync("killer")).Attempts < 4)
             {
-                await UntilAsync(
+                await Wait.UntilAsync(
                     async () => (await jobs.InfoAsync("killer")).DueAt is not null || running.ContainsKey("killer"),
                     "a takeover"
                 );
                 TimeSpan? pause = (await jobs.InfoAsync("killer")).DueAt - test.Time.GetUtcNow();
                 Assert.That(pause, Is.EqualTo(TimeSpan.FromSeconds(30)), "from the second takeover on, the job waits");
-                await UntilAsync(
+                await Wait.UntilAsync(
                     async () => (await jobs.AllAsync()).All(job => job.Takeovers >= 2),
                     "the neighbours wait too"
                 );
                 await test.AdvanceAsync(pause.Value);
             }
 
-            await UntilAsync(
+            await Wait.UntilAsync(
                 async () =>
                     (running.ContainsKey("killer") && (victims.Count >= 2 || running.Count == 6))
                     || (await jobs.IdsAsync(JobState.Dead)).Length > 0,
@@ -164,7 +164,7 @@ internal sealed class JobSurvivalTests
             }
             else
             {
-                await UntilAsync(
+                await Wait.UntilAsync(
                     async () => (await jobs.IdsAsync(JobState.Done)).Length == 5,
                     "the neighbours are done"
                 );
@@ -204,7 +204,7 @@ internal sealed class JobSurvivalTests
             stop.Token
         );
         await jobs.UntilAsync("long", JobState.Running);
-        await UntilAsync(
+        await Wait.UntilAsync(
             async () => (await jobs.InfoAsync("suspect")) is { DueAt: not null } or { Attempts: 3 },
             "a takeover"
         );

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Testing;
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Jobs.JobTesting;
 
@@ -165,7 +166,7 @@ internal sealed class JobTakeoverTests
         await cluster.KillAsync(doomed);
         await cluster.AdvanceAsync(Promised);
         LoomJobs here = new(cluster[others[0]], "q");
-        await UntilAsync(async () => (await here.IdsAsync(JobState.Done)).Length == Count, "all are done");
+        await Wait.UntilAsync(async () => (await here.IdsAsync(JobState.Done)).Length == Count, "all are done");
         await stop.CancelAsync();
         await Task.WhenAll(workers).WaitAsync(Limit);
         Assert.That(resumed, Is.EquivalentTo(await here.IdsAsync()));

@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Jobs;
@@ -31,17 +32,7 @@ internal static class JobTesting
     }
 
     public static Task UntilAsync(this LoomJobs jobs, string id, JobState state) =>
-        UntilAsync(async () => (await jobs.GetAsync(id))?.Info.State == state, $"{id} is {state}");
-
-    public static async Task UntilAsync(Func<Task<bool>> holds, string what)
-    {
-        long until = Environment.TickCount64 + (long)Limit.TotalMilliseconds;
-        while (!await holds())
-        {
-            Assert.That(Environment.TickCount64, Is.LessThan(until), what);
-            await Task.Delay(2);
-        }
-    }
+        Wait.UntilAsync(async () => (await jobs.GetAsync(id))?.Info.State == state, $"{id} is {state}");
 
     public static async Task CancelledAsync(CancellationToken token)
     {

@@ -16,24 +16,24 @@ internal sealed class LoomElectionTests
         Task following = FollowAsync(election, seen, stop.Token);
         Assert.That(await election.GetLeaderAsync(), Is.Null);
         LockHandle east = await election.CampaignAsync("east"u8.ToArray());
-        await UntilAsync(() => seen.Count == 1);
+        await Wait.UntilAsync(() => seen.Count == 1);
         Task<LockHandle> west = election.CampaignAsync("west"u8.ToArray()).AsTask();
         await east.ProclaimAsync("east 2"u8.ToArray());
         await east.ProclaimAsync("east 3"u8.ToArray());
-        await UntilAsync(() => seen.Count == 3);
+        await Wait.UntilAsync(() => seen.Count == 3);
         LeaderSeen leader = (await election.GetLeaderAsync(ReadConsistency.Local))!;
         Assert.That(
             (leader.Leader.CreateRevision.Number, leader.Leader.Lease, leader.Leader.Version),
             Is.EqualTo((east.Token.Revision.Number, east.Lease, 3L))
         );
-        await UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 2);
+        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 2);
         await east.DisposeAsync();
         LockHandle second = await west;
-        await UntilAsync(() => seen.Count == 4);
+        await Wait.UntilAsync(() => seen.Count == 4);
         await second.DisposeAsync();
-        await UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 0);
+        await Wait.UntilAsync(() => store.Range(new RangeQuery(KeyRange.Prefix("boss/"))).Count == 0);
         await using LockHandle third = await election.CampaignAsync("south"u8.ToArray());
-        await UntilAsync(() => seen.Count == 5);
+        await Wait.UntilAsync(() => seen.Count == 5);
         Assert.That(seen, Is.EqualTo(new[] { "east", "east 2", "east 3", "west", "south" }));
         await stop.CancelAsync();
         Assert.That(async () => await following, Throws.InstanceOf<OperationCanceledException>());
@@ -55,7 +55,7 @@ internal sealed class LoomElectionTests
             await store.Maintenance.CompactAsync(await east.ProclaimAsync(Encoding.ASCII.GetBytes($"{i}")));
         }
 
-        await UntilAsync(() => seen.Count > 0 && seen[^1] == "100");
+        await Wait.UntilAsync(() => seen.Count > 0 && seen[^1] == "100");
         Assert.That(seen.Select(int.Parse), Is.Ordered.And.Unique);
         await stop.CancelAsync();
         Assert.That(async () => await following, Throws.InstanceOf<OperationCanceledException>());
@@ -67,16 +67,5 @@ internal sealed class LoomElectionTests
         {
             seen.Add(Encoding.UTF8.GetString(leader.Leader.Value.Span));
         }
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!condition() && DateTime.UtcNow < until)
-        {
-            await Task.Delay(5);
-        }
-
-        Assert.That(condition());
     }
 }

@@ -42,7 +42,7 @@ internal sealed class LoomLockTests
         time.Advance(TimeSpan.FromSeconds(11));
         await Task.Delay(100);
         response.SetResult();
-        await UntilAsync(() => lease.TrustedFrom > granted);
+        await Wait.UntilAsync(() => lease.TrustedFrom > granted);
         time.Advance(TimeSpan.FromSeconds(7));
         Assert.That(lease.Lives);
     }
@@ -59,7 +59,7 @@ internal sealed class LoomLockTests
         for (int i = 0; i < Contenders; i++)
         {
             all.Add(ContendAsync());
-            await UntilAsync(() => Claims(store) == i + 2);
+            await Wait.UntilAsync(() => Claims(store) == i + 2);
         }
 
         await Task.Delay(50);
@@ -111,9 +111,9 @@ internal sealed class LoomLockTests
         LockHandle first = await jobs.AcquireAsync();
         using CancellationTokenSource cancel = new();
         Task<LockHandle> second = jobs.AcquireAsync(cancel.Token).AsTask();
-        await UntilAsync(() => Claims(store) == 2);
+        await Wait.UntilAsync(() => Claims(store) == 2);
         Task<LockHandle> third = jobs.AcquireAsync().AsTask();
-        await UntilAsync(() => Claims(store) == 3);
+        await Wait.UntilAsync(() => Claims(store) == 3);
         await cancel.CancelAsync();
         OperationCanceledException thrown = (await Assert.CatchAsync<OperationCanceledException>(() => second))!;
         Assert.That((thrown.CancellationToken, Claims(store)), Is.EqualTo((cancel.Token, 2)));
@@ -134,7 +134,7 @@ internal sealed class LoomLockTests
         Assert.That(await jobs.TryAcquireAsync(TimeSpan.FromMilliseconds(50)), Is.Null);
         Assert.That(Claims(store), Is.EqualTo(1));
         Task<LockHandle?> patient = jobs.TryAcquireAsync(TimeSpan.FromSeconds(30)).AsTask();
-        await UntilAsync(() => Claims(store) == 2);
+        await Wait.UntilAsync(() => Claims(store) == 2);
         await first!.DisposeAsync();
         await (await patient)!.DisposeAsync();
         await NothingIsLeftAsync(store);
@@ -151,7 +151,7 @@ internal sealed class LoomLockTests
         Revision last = await old.Store.PutAsync(Key, "old"u8.ToArray());
         node.ClusterTime = 100 * Second;
         await using LockHandle now = await new LoomLock(store, "jobs").AcquireAsync();
-        await UntilAsync(() => old.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => old.Lost.IsCancellationRequested);
         Assert.That((old.IsHeld, old.LostReason), Is.EqualTo((false, "its key was deleted")));
         Assert.That(now.Token, Is.GreaterThan(old.Token));
 
@@ -187,7 +187,7 @@ internal sealed class LoomLockTests
         await store.PutAsync(hold.Token.Key, default, hold.Lease);
         Assert.That(async () => await elsewhere.PutAsync(Key, Key), Throws.TypeOf<FenceLostException>());
         Assert.That(async () => await hold.Store.PutAsync(Key, Key), Throws.TypeOf<FenceLostException>());
-        await UntilAsync(() => hold.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => hold.Lost.IsCancellationRequested);
         FencedStore restored = new(store, hold.Token with { Epoch = 3 });
         Assert.That(
             async () => await restored.PutAsync(Key, Key),
@@ -211,7 +211,7 @@ internal sealed class LoomLockTests
         ).AcquireAsync();
         long granted = hold.RenewedLease.TrustedFrom;
         await StepAsync(time, TimeSpan.FromSeconds(7));
-        await UntilAsync(() => hold.RenewedLease.TrustedFrom > granted);
+        await Wait.UntilAsync(() => hold.RenewedLease.TrustedFrom > granted);
         int faults = 0;
         node.Fault = _ =>
         {
@@ -222,11 +222,11 @@ internal sealed class LoomLockTests
         // The renewal was sent at 6 and a bit more than half a second (a third of twenty seconds, in steps of half a
         // second): it is trusted for eighteen.
         await StepAsync(time, TimeSpan.FromSeconds(7));
-        await UntilAsync(() => Volatile.Read(ref faults) > 0);
+        await Wait.UntilAsync(() => Volatile.Read(ref faults) > 0);
         await StepAsync(time, TimeSpan.FromSeconds(10));
         Assert.That((hold.IsHeld, hold.Lost.IsCancellationRequested), Is.EqualTo((true, false)), hold.LostReason);
         await StepAsync(time, TimeSpan.FromSeconds(1.5));
-        await UntilAsync(() => hold.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => hold.Lost.IsCancellationRequested);
         Assert.That(hold.IsHeld, Is.False);
         Assert.That(hold.LostReason, Does.Contain("confirmed in time").And.Contain("cut off"));
 
@@ -339,14 +339,14 @@ internal sealed class LoomLockTests
         Task<LockHandle> second = jobs.AcquireAsync().AsTask();
         for (int round = 0; round < 2; round++)
         {
-            await UntilAsync(() => Claims(store) == 2);
+            await Wait.UntilAsync(() => Claims(store) == 2);
             KeyValue waiting = store
                 .Range(new RangeQuery(KeyRange.Prefix("jobs/")))
                 .Pairs.Single(pair => pair.Lease != first.Lease);
             await store.Leases.RevokeAsync(waiting.Lease);
         }
 
-        await UntilAsync(() => Claims(store) == 2);
+        await Wait.UntilAsync(() => Claims(store) == 2);
         await first.DisposeAsync();
         await (await second).DisposeAsync();
         await NothingIsLeftAsync(store);
@@ -360,7 +360,7 @@ internal sealed class LoomLockTests
         LoomLock jobs = new(store, "jobs");
         LockHandle first = await jobs.AcquireAsync();
         Task<LockHandle> second = jobs.AcquireAsync().AsTask();
-        await UntilAsync(() => Claims(store) == 2);
+        await Wait.UntilAsync(() => Claims(store) == 2);
         for (int i = 0; i < 50; i++)
         {
             await store.Maintenance.CompactAsync(await store.PutAsync(Key, Key));
@@ -377,7 +377,7 @@ internal sealed class LoomLockTests
         LoomStore store = ImmediateNode.OpenStore();
         await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
         await store.DisposeAsync();
-        await UntilAsync(() => hold.Lost.IsCancellationRequested);
+        await Wait.UntilAsync(() => hold.Lost.IsCancellationRequested);
         Assert.That(hold.LostReason, Does.Contain("LOOM1010"));
     }
 
@@ -415,7 +415,7 @@ internal sealed class LoomLockTests
 
         // What could not be revoked goes with its time.
         node.ClusterTime += 1000 * Second;
-        await UntilAsync(() =>
+        await Wait.UntilAsync(() =>
             Claims(store) == 0 && store.Leases.ListAsync().AsTask().GetAwaiter().GetResult().Ids.Count == 0
         );
         await over.CancelAsync();
@@ -520,16 +520,5 @@ internal sealed class LoomLockTests
             time.Advance(TimeSpan.FromSeconds(0.5));
             await Task.Delay(10);
         }
-    }
-
-    private static async Task UntilAsync(Func<bool> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!condition() && DateTime.UtcNow < until)
-        {
-            await Task.Delay(5);
-        }
-
-        Assert.That(condition());
     }
 }

@@ -84,7 +84,7 @@ internal sealed class QuotaHistoryTests
 
         await node.ProposeAsync(CommandWriter.Encode(new PutCommand(new PutOperation(Key, new byte[65_536]))));
 
-        await UntilAsync(() => store.Status.Alarms.Count == 1);
+        await Wait.UntilAsync(() => store.Status.Alarms.Count == 1);
         Assert.That(
             store.Status.Alarms[0],
             Is.EqualTo(new Alarm(AlarmKind.NoSpace, store.Status.Raft.MemberId, IsAutomatic: true))
@@ -110,17 +110,8 @@ internal sealed class QuotaHistoryTests
         {
             long looks = time.Looks;
             time.Advance(TimeSpan.FromSeconds(1));
-            await UntilAsync(() => time.Looks > looks);
+            await Wait.UntilAsync(() => time.Looks > looks);
             await Task.Delay(1);
-        }
-    }
-
-    private static async Task UntilAsync(Func<bool> holds)
-    {
-        for (int i = 0; !holds(); i++)
-        {
-            Assert.That(i, Is.LessThan(6_000), "not within a minute");
-            await Task.Delay(10);
         }
     }
 

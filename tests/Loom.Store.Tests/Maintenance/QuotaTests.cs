@@ -108,7 +108,7 @@ internal sealed class QuotaTests
         );
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
         Volatile.Write(ref free, 1000);
-        await UntilAsync(() => store.Status.SpaceRefusal is not null && store.Status.Alarms.Count == 1);
+        await Wait.UntilAsync(() => store.Status.SpaceRefusal is not null && store.Status.Alarms.Count == 1);
         Assert.That(store.Status.Alarms[0].Kind, Is.EqualTo(AlarmKind.LowDisk));
         LoomException refused = (
             await Assert.ThrowsAsync<LoomException>(async () => await store.PutAsync("a"u8.ToArray(), new byte[1]))
@@ -117,7 +117,7 @@ internal sealed class QuotaTests
         await store.DeleteAsync(KeyRange.Single("a"u8.ToArray()));
         await store.Maintenance.CompactAsync(store.Status.Revision);
         Volatile.Write(ref free, 1L << 30);
-        await UntilAsync(() => store.Status.Alarms.Count == 0);
+        await Wait.UntilAsync(() => store.Status.Alarms.Count == 0);
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
     }
 
@@ -134,10 +134,10 @@ internal sealed class QuotaTests
             await store.PutAsync("a"u8.ToArray(), new byte[] { (byte)i });
         }
 
-        await UntilAsync(() => store.Status.CompactRevision.Number > 0);
+        await Wait.UntilAsync(() => store.Status.CompactRevision.Number > 0);
         long compacted = store.Status.CompactRevision.Number;
         await store.PutAsync("a"u8.ToArray(), new byte[1]);
-        await UntilAsync(() => store.Status.CompactRevision.Number > compacted);
+        await Wait.UntilAsync(() => store.Status.CompactRevision.Number > compacted);
     }
 
     private static async Task<int> FillAsync(LoomStore store)
@@ -155,14 +155,5 @@ internal sealed class QuotaTests
         }
     }
 
-    private static Task OpenAgainAsync(LoomStore store) => UntilAsync(() => store.Status.Alarms.Count == 0);
-
-    private static async Task UntilAsync(Func<bool> holds)
-    {
-        for (int i = 0; !holds(); i++)
-        {
-            Assert.That(i, Is.LessThan(6_000), "not within a minute");
-            await Task.Delay(10);
-        }
-    }
+    private static Task OpenAgainAsync(LoomStore store) => Wait.UntilAsync(() => store.Status.Alarms.Count == 0);
 }

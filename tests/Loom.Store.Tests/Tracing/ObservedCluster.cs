@@ -92,26 +92,6 @@ internal sealed class ObservedCluster : IAsyncDisposable
         return (await recorder.ReportsAsync()).SingleOrDefault() ?? new WriteReport { Failure = "not formed" };
     }
 
-    /// <summary>
-    /// On a busy machine a pause may outweigh the fault of a test, and the report then rightly names the pause. So a test
-    /// tries until its fault is named.
-    /// </summary>
-    public static async Task<T> UntilAsync<T>(Func<Task<T>> attempt, Func<T, bool> good)
-    {
-        for (long until = Environment.TickCount64 + 120_000; ; await Task.Delay(20))
-        {
-            T result = await attempt();
-            if (good(result))
-            {
-                return result;
-            }
-
-            Assert.That(Environment.TickCount64, Is.LessThan(until), () =>
-                System.Text.Json.JsonSerializer.Serialize(result)
-            );
-        }
-    }
-
     /// <summary>Every member has the write, and all its figures are there.</summary>
     public static bool IsWhole(WriteReport report) =>
         report.Members.Count == 4

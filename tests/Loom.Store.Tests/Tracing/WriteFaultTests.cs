@@ -19,7 +19,7 @@ internal sealed class WriteFaultTests
             Func<string> writer in (Func<string>[])[() => cluster.Leader, () => cluster.Followers[0], () => Standby]
         )
         {
-            WriteReport report = await UntilAsync(
+            WriteReport report = await Wait.UntilAsync(
                 () => cluster.WriteAsync(writer()),
                 report =>
                     IsWhole(report)
@@ -54,11 +54,11 @@ internal sealed class WriteFaultTests
     {
         await using ObservedCluster cluster = new();
         await cluster.StartAsync();
-        await UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+        await Wait.UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
         string needed = "",
             slower = "";
 
-        WriteReport quorum = await UntilAsync(
+        WriteReport quorum = await Wait.UntilAsync(
             () =>
             {
                 (needed, slower) = (cluster.Followers[0], cluster.Followers[1]);
@@ -75,7 +75,7 @@ internal sealed class WriteFaultTests
 
         // The quorum is fast now. But a member applies nothing that its own disk lacks.
         cluster.Disks[needed].Milliseconds = 0;
-        await UntilAsync(
+        await Wait.UntilAsync(
             () => cluster.WriteAsync(slower),
             report =>
                 (report.Cause, report.CauseMember) == (WriteCause.Disk, slower)
@@ -83,7 +83,7 @@ internal sealed class WriteFaultTests
         );
 
         // A member that made none of these writes finds them.
-        SlowWrites slow = await UntilAsync(
+        SlowWrites slow = await Wait.UntilAsync(
             () => cluster[needed].Diagnostics.SlowestWritesAsync(SlowWrites.MaxCount),
             slow => slow.Problems.Count == 0
         );
@@ -97,10 +97,10 @@ internal sealed class WriteFaultTests
         await using ObservedCluster cluster = new();
         await cluster.StartAsync();
 
-        (WriteReport before, WriteReport during) = await UntilAsync(
+        (WriteReport before, WriteReport during) = await Wait.UntilAsync(
             async () =>
             {
-                WriteReport before = await UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+                WriteReport before = await Wait.UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
                 await cluster.StopAsync(Voters);
                 Task<WriteReport> during = cluster.WriteAsync(Standby);
                 await Task.Delay(1500);
@@ -120,11 +120,11 @@ internal sealed class WriteFaultTests
     {
         await using ObservedCluster cluster = new();
         await cluster.StartAsync();
-        await UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
+        await Wait.UntilAsync(() => cluster.WriteAsync(Standby), IsWhole);
         string down = cluster.Followers[0];
         await cluster.StopAsync(down);
 
-        WriteReport report = await UntilAsync(
+        WriteReport report = await Wait.UntilAsync(
             () => cluster.WriteAsync(Standby),
             report => report.Members.Count(member => member.IsDurable) == 3
         );
@@ -133,7 +133,7 @@ internal sealed class WriteFaultTests
 
         await cluster.StopAsync([.. Voters.Except([down])]);
         using WriteRecorder recorder = cluster[Standby].Diagnostics.RecordWrites();
-        await UntilAsync(
+        await Wait.UntilAsync(
             async () =>
             {
                 using CancellationTokenSource timeout = new(200);
@@ -149,7 +149,7 @@ internal sealed class WriteFaultTests
         WriteReport failed = (await recorder.ReportsAsync())[0];
         Assert.That((failed.Index, failed.Stages), Is.EqualTo((0L, (WriteStages?)null)));
         Assert.That(failed.Failure, Is.Not.Null);
-        await UntilAsync(
+        await Wait.UntilAsync(
             () => cluster[Standby].Diagnostics.SlowestWritesAsync(),
             slow => slow.Problems.Count == 3 && slow.Writes.Count > 0
         );

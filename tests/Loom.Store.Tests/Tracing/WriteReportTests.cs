@@ -106,7 +106,7 @@ internal sealed class WriteReportTests
             guarded.As(who).Diagnostics.SlowestWritesAsync(SlowWrites.MaxCount);
 
         // Until one of the puts is among the slowest, and this member has answered in time.
-        await ObservedCluster.UntilAsync(
+        await Wait.UntilAsync(
             async () =>
             {
                 await guarded.PutAsync(Bytes("secret"), new byte[1_000_000]);
@@ -115,7 +115,7 @@ internal sealed class WriteReportTests
             slow => slow.Writes.Any(write => write.Key.Span.SequenceEqual("secret"u8))
         );
 
-        SlowWrites ofAnn = await ObservedCluster.UntilAsync(
+        SlowWrites ofAnn = await Wait.UntilAsync(
             () => AskAsync(LoomIdentity.OfUser("ann")),
             slow => slow.Writes.Any(write => write.Operation == "put")
         );

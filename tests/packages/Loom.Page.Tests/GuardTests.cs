@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json.Nodes;
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using Loom.Packages.Tests.Support;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,6 +1,7 @@
 using Loom.Extensions;
 using Loom.Packages.Tests.Support;
 using Loom.Store;
+using Loom.TestSupport;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using NUnit.Framework;

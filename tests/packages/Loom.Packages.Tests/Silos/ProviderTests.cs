@@ -1,6 +1,7 @@
 using System.Net;
 using Loom.Packages.Tests.Support;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

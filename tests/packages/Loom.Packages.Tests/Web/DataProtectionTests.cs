@@ -1,6 +1,7 @@
 using System.Xml.Linq;
 using Loom.Packages.Tests.Support;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.Repositories;

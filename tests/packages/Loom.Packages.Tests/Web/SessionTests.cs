@@ -1,5 +1,6 @@
 using Loom.Packages.Tests.Support;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Http;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using Loom.TestSupport;
 
 namespace Loom.Page.Tests.Support;
 

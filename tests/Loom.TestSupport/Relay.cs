@@ -1,0 +1,105 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+
+namespace Loom.TestSupport;
+
+/// <summary>The network before one port of a node. A test can break, freeze or delay it while the node goes on.</summary>
+internal sealed class Relay : IDisposable
+{
+    private readonly TcpListener listener;
+    private readonly CancellationTokenSource ended = new();
+    private readonly IPEndPoint target;
+    private long budget = long.MaxValue;
+    private volatile bool isFrozen;
+    private volatile byte[]? blocked;
+    private volatile int delayMilliseconds;
+
+    /// <param name="endpoint">Where the node listens.</param>
+    /// <param name="port">Where the relay listens; 0: any free port.</param>
+    public Relay(string endpoint, int port = 0)
+    {
+        listener = new TcpListener(IPAddress.Loopback, port);
+        target = IPEndPoint.Parse(endpoint);
+        listener.Start();
+        Endpoint = listener.LocalEndpoint.ToString()!;
+        _ = AcceptAsync();
+    }
+
+    public string Endpoint { get; }
+
+    /// <summary>Closes its connections, and each later one. It keeps its port, so no other test gets it.</summary>
+    public void Break() => ended.Cancel();
+
+    /// <summary>Breaks when the node has sent this many more bytes.</summary>
+    public void BreakAfter(long bytes) => Interlocked.Exchange(ref budget, bytes);
+
+    /// <summary>Connections stay open, and no byte arrives.</summary>
+    public void Freeze() => isFrozen = true;
+
+    /// <summary>Delays what the node receives.</summary>
+    public void Delay(int milliseconds) => delayMilliseconds = milliseconds;
+
+    /// <summary>Drops the connections of one member. Its first frame has its own id, and then that of the member it dials.</summary>
+    public void Block(ulong from, ulong to)
+    {
+        byte[] ids = new byte[2 * sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(ids, from);
+        BinaryPrimitives.WriteUInt64LittleEndian(ids.AsSpan(sizeof(ulong)), to);
+        blocked = ids;
+    }
+
+    public void Unblock() => blocked = null;
+
+    public void Dispose()
+    {
+        Break();
+        listener.Dispose();
+    }
+
+    private async Task AcceptAsync()
+    {
+        while (true)
+        {
+            _ = ServeAsync(await listener.AcceptTcpClientAsync());
+        }
+    }
+
+    private async Task ServeAsync(TcpClient client)
+    {
+        using TcpClient near = client,
+            far = new() { NoDelay = true };
+        near.NoDelay = true;
+        await far.ConnectAsync(target, ended.Token);
+        await Task.WhenAny(CopyAsync(near, far, isFromNode: false), CopyAsync(far, near, isFromNode: true));
+    }
+
+    private async Task CopyAsync(TcpClient from, TcpClient to, bool isFromNode)
+    {
+        byte[] buffer = new byte[16 * 1024];
+        List<byte> greeting = [];
+        while (await from.GetStream().ReadAsync(buffer, ended.Token) is > 0 and int count)
+        {
+            if (isFromNode && Interlocked.Add(ref budget, -count) < 0)
+            {
+                Break();
+            }
+
+            if (!isFromNode)
+            {
+                greeting.AddRange(buffer.Take(Math.Min(count, 128 - greeting.Count)));
+                if (blocked is { } ids && greeting.ToArray().AsSpan().IndexOf(ids) >= 0)
+                {
+                    return;
+                }
+
+                await Task.Delay(delayMilliseconds, ended.Token);
+            }
+
+            if (!isFrozen)
+            {
+                await to.GetStream().WriteAsync(buffer.AsMemory(0, count), ended.Token);
+            }
+        }
+    }
+}
