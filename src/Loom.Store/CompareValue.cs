@@ -24,11 +24,11 @@ public readonly struct CompareValue
     public static Compare operator !=(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareResult.NotEqual, right);
 
-    /// <summary>Equal to a text in UTF-8.</summary>
-    public static Compare operator ==(CompareValue left, string right) => left == Bytes.Strict.GetBytes(right);
+    /// <summary>Equal to a text, as a put stores it.</summary>
+    public static Compare operator ==(CompareValue left, string right) => left == Bytes.OfText(right);
 
-    /// <summary>Not equal to a text in UTF-8 (and the key exists).</summary>
-    public static Compare operator !=(CompareValue left, string right) => left != Bytes.Strict.GetBytes(right);
+    /// <summary>Not equal to a text, as a put stores it (and the key exists).</summary>
+    public static Compare operator !=(CompareValue left, string right) => left != Bytes.OfText(right);
 
     /// <summary>Less.</summary>
     public static Compare operator <(CompareValue left, ReadOnlyMemory<byte> right) =>

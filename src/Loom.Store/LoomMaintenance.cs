@@ -86,8 +86,8 @@ internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
     }
 
     /// <summary>
-    /// Lets users and roles be the newest before they check, where there is a quorum; a member that is alone checks by
-    /// what it has, as its backup must be had.
+    /// With a quorum, the caller is authorized by the newest users and roles. A member that is alone uses those that
+    /// it has, because a backup must still be possible.
     /// </summary>
     private async ValueTask CatchUpAsync(CancellationToken cancellationToken)
     {

@@ -9,11 +9,15 @@ internal static class Wait
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
-    public static Task UntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        UntilAsync(condition, () => what);
+    public static Task UntilAsync(
+        Func<bool> condition,
+        [CallerArgumentExpression(nameof(condition))] string what = ""
+    ) => UntilAsync(condition, () => what);
 
-    public static Task UntilAsync(Func<Task<bool>> condition, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        UntilAsync(condition, holds => holds, _ => what);
+    public static Task UntilAsync(
+        Func<Task<bool>> condition,
+        [CallerArgumentExpression(nameof(condition))] string what = ""
+    ) => UntilAsync(condition, holds => holds, _ => what);
 
     /// <summary>The message of a failure is made only then, so it can hold what processes have printed.</summary>
     public static Task UntilAsync(Func<bool> condition, Func<string> describe) =>

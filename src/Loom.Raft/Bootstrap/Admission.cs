@@ -23,7 +23,7 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
 {
     private MemberIdentity Self => cluster.Self;
 
-    /// <summary>The same requests, whichever side dialled.</summary>
+    /// <summary>The same checks, whichever side dialled.</summary>
     /// <param name="theirs">What the peer says.</param>
     /// <param name="before">What was said under this id before.</param>
     public Refusal? OfPeer(PeerHello theirs, PeerHello? before)

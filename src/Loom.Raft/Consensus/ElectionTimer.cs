@@ -1,7 +1,7 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// When a follower or candidate loses timeout. Normally a random time in (E, 2E] (E3). After its leader's process was
+/// When a follower or candidate times out. Normally a random time in (E, 2E] (E3). After its leader's process was
 /// seen to die (E2) it is in a hurry:
 /// the survivors go one after the other, a fraction of a heartbeat apart, and an attempt that failed (the others may
 /// not have seen the death yet, or the vote was split) is repeated after tens of milliseconds, doubling until it is no

@@ -1,6 +1,6 @@
 namespace Loom.Raft.Proposals;
 
-/// <summary>How a session checked an entry (P1).</summary>
+/// <summary>How a session classified an entry (P1).</summary>
 internal enum ApplyVerdict : byte
 {
     /// <summary>Applied now.</summary>

@@ -43,7 +43,7 @@ internal sealed class Divergence(MemberId self)
     /// </summary>
     public long AgreedAt { get; private set; }
 
-    /// <summary>When an undecided round must be checked; long.MaxValue: never.</summary>
+    /// <summary>When an undecided round must be decided; long.MaxValue: never.</summary>
     public long Deadline => rounds.Count == 0 ? long.MaxValue : rounds.Min(r => r.Deadline);
 
     /// <summary>

@@ -4,7 +4,7 @@ using Loom.Raft.Topology;
 namespace Loom.Raft;
 
 /// <summary>
-/// What may still be lost once some members are: the second request of the placement proof, with today's dead members.
+/// What may still be lost once some members are: the second question of the placement proof, with today's dead members.
 /// </summary>
 internal static class FurtherLosses
 {

@@ -26,7 +26,7 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
             long deadline = context.Now() + settings.HandshakeLimit;
             wire = PeerTls.Dial(socket, at, context.Tls, deadline, context.Now);
             HelloResponse response = ChannelHandshake.Ask(wire, context.Gate.Hello(id, channel), deadline, context.Now);
-            // An older member knows no requests. That says nothing about its place in the cluster.
+            // An older member has no channel for RPCs. That says nothing about its place in the cluster.
             bool isUnknown =
                 response.Reason == ChannelHandshake.UnknownChannel(channel)
                 && response.Verdict == HelloVerdict.Unavailable;

@@ -11,7 +11,7 @@ namespace Loom.Server.Hosting;
 /// browser send no origin, and are not asked for one.
 /// </summary>
 /// <remarks>
-/// A browser sends a simple request (a POST of text) to any address and only hides the response from the dashboard: by then a
+/// A browser sends a simple request (a POST of text) to any address and only hides the response from the page: by then a
 /// write is done. And a page can reach this machine by a name that its own server resolves to it; its requests name the
 /// page's origin then, too. So the origin is checked before the request runs.
 /// </remarks>

@@ -48,6 +48,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(RaftOptionTable.PlacementGoal.Name, Goal, (options, value) => options.PlacementGoal = value)
         .Add(RaftOptionTable.RequestTimeout, (options, value) => options.RequestTimeout = value)
         .Add(RaftOptionTable.AutopilotFailoverDelay, (options, value) => options.AutopilotFailoverDelay = value)
+        .Formerly("AutopilotPatience", nameof(LoomOptions.AutopilotFailoverDelay))
         .Add(RaftOptionTable.PreferredDatacenters.Name, List, (options, value) => options.PreferredDatacenters = value)
         .Add(StoreOptionTable.MaxRequestBytes, (options, value) => options.MaxRequestBytes = value)
         .Add(StoreOptionTable.MaxTransactionOperations, (options, value) => options.MaxTransactionOperations = value)

@@ -36,7 +36,7 @@ internal sealed class Campaign
 
     public LockQueue Line { get; }
 
-    /// <summary>Waits for the hold. Null: timeout has ended first.</summary>
+    /// <summary>Waits for the hold. Null: the wait timed out.</summary>
     public async ValueTask<LockHandle?> RunAsync(
         ReadOnlyMemory<byte> value,
         CancellationToken timeout,

@@ -19,7 +19,7 @@ internal sealed record AuthUser(
 {
     public const string Root = "root";
 
-    // Made at the first request, from this user's roles in the state that holds it. A state in which one of the roles
+    // Made at the first use, from this user's roles in the state that holds it. A state in which one of the roles
     // changed holds another object. Every thread that makes it gets the same value.
     private PermissionRanges? ranges;
 

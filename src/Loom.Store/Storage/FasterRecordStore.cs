@@ -196,7 +196,7 @@ internal sealed class FasterRecordStore : IRecordStore
         }
         catch (FasterException) when (errors.Any)
         {
-            // What the device met says more than what FASTER made of it: whether it is damage is checked by that.
+            // What the device met says more than what FASTER made of it: whether it is damage is decided by that.
             errors.ThrowIfAny();
         }
 

@@ -24,14 +24,7 @@ public static partial class LoomStoreExtensions
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            LoomSerializer.Json(type).Write(value),
-            lease: 0,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of(type).Write(value), lease: 0, cancellationToken);
 
     /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, long, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -51,7 +44,7 @@ public static partial class LoomStoreExtensions
         long lease,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), lease, cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of(type).Write(value), lease, cancellationToken);
 
     /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, TimeSpan, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -71,14 +64,7 @@ public static partial class LoomStoreExtensions
         TimeSpan timeToLive,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            LoomSerializer.Json(type).Write(value),
-            timeToLive,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of(type).Write(value), timeToLive, cancellationToken);
 
     /// <inheritdoc cref="UpdateAsync{T}(ILoomStore, string, Func{T, T}, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -96,7 +82,7 @@ public static partial class LoomStoreExtensions
         Func<T?, T?> update,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json(type), cancellationToken);
+    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, PlainValues.Of(type), cancellationToken);
 
     /// <inheritdoc cref="AddAsync(ILoomStore, string, long, CancellationToken)"/>
     public static ValueTask<long> AddAsync(

@@ -18,7 +18,7 @@ public static partial class LoomStoreExtensions
 
     /// <inheritdoc cref="Get{T}(ILoomReplica, string)"/>
     public static T? Get<T>(this ILoomReplica store, string key, JsonTypeInfo<T> type) =>
-        PlainRecords.Get(store, key, LoomSerializer.Json(type), out _);
+        PlainRecords.Get(store, key, PlainValues.Of(type), out _);
 
     /// <summary>Reads this replica, now, with the revision of the value. Returns null if the key is missing.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
@@ -28,7 +28,7 @@ public static partial class LoomStoreExtensions
 
     /// <inheritdoc cref="GetRecord{T}(ILoomReplica, string)"/>
     public static LoomRecord<string, T>? GetRecord<T>(this ILoomReplica store, string key, JsonTypeInfo<T> type) =>
-        PlainRecords.GetRecord(store, key, LoomSerializer.Json(type));
+        PlainRecords.GetRecord(store, key, PlainValues.Of(type));
 
     /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
@@ -62,7 +62,7 @@ public static partial class LoomStoreExtensions
         string key,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.GetRecordAsync(store, key, LoomSerializer.Json(type), cancellationToken);
+    ) => PlainRecords.GetRecordAsync(store, key, PlainValues.Of(type), cancellationToken);
 
     /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>
     /// <exception cref="LoomException">UnreadableRecord: the value is not the JSON of this type.</exception>
@@ -81,7 +81,7 @@ public static partial class LoomStoreExtensions
         ReadConsistency consistency,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.GetAsync(store, key, LoomSerializer.Json(type), consistency, cancellationToken);
+    ) => PlainRecords.GetAsync(store, key, PlainValues.Of(type), consistency, cancellationToken);
 
     /// <summary>
     /// Every change of the keys of a range, from a revision on (0: after this call). The promises and errors are those
@@ -103,7 +103,7 @@ public static partial class LoomStoreExtensions
         JsonTypeInfo<T> type,
         Revision from = default,
         CancellationToken cancellationToken = default
-    ) => Watch(LoomSerializer.Json(type)).Open(Writer.Of(store).Store, range, from, cancellationToken);
+    ) => Watch(PlainValues.Of(type)).Open(Writer.Of(store).Store, range, from, cancellationToken);
 
     /// <summary>Every change of one key, from a revision on. For a prefix, pass <see cref="KeyRange.Prefix(string)"/>.</summary>
     /// <inheritdoc cref="WatchAsync{T}(ILoomStore, KeyRange, Revision, CancellationToken)"/>

@@ -18,7 +18,7 @@ public static partial class LoomStoreExtensions
 
     /// <inheritdoc cref="GetAsync{T}(TransactionBuilder, string)"/>
     public static ValueTask<T?> GetAsync<T>(this TransactionBuilder builder, string key, JsonTypeInfo<T> type) =>
-        Get(builder, key, LoomSerializer.Json(type));
+        Get(builder, key, PlainValues.Of(type));
 
     /// <summary>
     /// Reads a record of a map now; the default of the type if the key is absent. The commit holds only if the record

@@ -20,7 +20,7 @@ public static partial class LoomStoreExtensions
         T value,
         JsonTypeInfo<T> type,
         long lease = 0
-    ) => Checked(builder).Put(KeyText.Bytes(key), LoomSerializer.Json(type).Write(value), lease);
+    ) => Checked(builder).Put(KeyText.Bytes(key), PlainValues.Of(type).Write(value), lease);
 
     /// <summary>Deletes a key.</summary>
     public static TransactionBuilder Delete(this TransactionBuilder builder, string key) =>
@@ -37,7 +37,7 @@ public static partial class LoomStoreExtensions
         string key,
         Func<T?, T?> update,
         JsonTypeInfo<T> type
-    ) => Update(builder, key, update, LoomSerializer.Json(type));
+    ) => Update(builder, key, update, PlainValues.Of(type));
 
     /// <summary>Puts a record of a map with its index entries, with a lease or without (0).</summary>
     /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>

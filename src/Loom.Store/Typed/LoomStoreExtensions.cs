@@ -40,14 +40,7 @@ public static partial class LoomStoreExtensions
         T value,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            LoomSerializer.Json(type).Write(value),
-            lease: 0,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of(type).Write(value), lease: 0, cancellationToken);
 
     /// <summary>Puts a value that is deleted when a lease ends (<see cref="ILoomStore.Leases"/>); returns its revision.</summary>
     /// <exception cref="LoomException">LeaseNotFound. RequestTooLarge.</exception>
@@ -68,7 +61,7 @@ public static partial class LoomStoreExtensions
         long lease,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.PutAsync(Writer.Of(store), key, LoomSerializer.Json(type).Write(value), lease, cancellationToken);
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of(type).Write(value), lease, cancellationToken);
 
     /// <summary>
     /// Puts a value that is deleted after a time; returns its revision. It lives at least so long from the call.
@@ -92,14 +85,7 @@ public static partial class LoomStoreExtensions
         TimeSpan timeToLive,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) =>
-        PlainRecords.PutAsync(
-            Writer.Of(store),
-            key,
-            LoomSerializer.Json(type).Write(value),
-            timeToLive,
-            cancellationToken
-        );
+    ) => PlainRecords.PutAsync(Writer.Of(store), key, PlainValues.Of(type).Write(value), timeToLive, cancellationToken);
 
     /// <summary>Changes a value atomically, and returns the new value. The key keeps its time to live.</summary>
     /// <remarks>
@@ -127,7 +113,7 @@ public static partial class LoomStoreExtensions
         Func<T?, T?> update,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, LoomSerializer.Json(type), cancellationToken);
+    ) => PlainRecords.UpdateAsync(Writer.Of(store), key, update, PlainValues.Of(type), cancellationToken);
 
     /// <summary>
     /// Adds to a number atomically, and returns the sum. A missing key counts as 0. The value is decimal text, which

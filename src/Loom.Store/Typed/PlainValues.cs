@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace Loom.Store.Typed;
 
@@ -15,9 +16,9 @@ internal sealed class PlainValues
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ILoomSerializer<T> Of<T>() => Own<T>.Serializer ?? LoomSerializer.Json<T>();
 
-    // Earlier builds stored all text as JSON, so a read unquotes. Quoted text must then be quoted again to come back.
-    public byte[] Serialize(string value) =>
-        KeyText.Strict.GetBytes(value is ['"', .., '"'] ? $"\"{JsonEncodedText.Encode(value)}\"" : value);
+    public static ILoomSerializer<T> Of<T>(JsonTypeInfo<T> type) => Own<T>.Serializer ?? LoomSerializer.Json(type);
+
+    public byte[] Serialize(string value) => Model.Bytes.OfText(value);
 
     public byte[] Serialize(Memory<byte> value) => value.ToArray();
 

@@ -76,8 +76,7 @@ internal sealed class ClusterAdviceTests
 
         Task<CommandRun> LoomAsync(params string[] arguments) =>
             CommandRun.OfAsync(["--endpoints", cluster.Endpoint(0), .. arguments]);
-        Task PutAsync() =>
-            Wait.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, _ => cluster.Errors);
+        Task PutAsync() => Wait.UntilAsync(() => LoomAsync("put", "a", "1"), run => run.Code == 0, _ => cluster.Errors);
     }
 
     // A client with little time left before the member's response, and then its outcome was unknown.

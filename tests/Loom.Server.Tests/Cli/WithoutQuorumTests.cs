@@ -173,5 +173,9 @@ internal sealed class WithoutQuorumTests
         CommandRun.OfAsync(["--endpoints", cluster.Endpoint(member), .. line.Split(' ')]);
 
     private Task<CommandRun> UntilAsync(int code, string line, string output = "", int member = 0) =>
-        Wait.UntilAsync(() => LoomAsync(line, member), run => run.Code == code && run.Output.Contains(output, StringComparison.Ordinal), run => $"loom {line}: {run}");
+        Wait.UntilAsync(
+            () => LoomAsync(line, member),
+            run => run.Code == code && run.Output.Contains(output, StringComparison.Ordinal),
+            run => $"loom {line}: {run}"
+        );
 }

@@ -37,10 +37,7 @@ internal sealed class MapLoomTests
         string[] probes = [member.Web + "/readyz", member.Web + "/lb/write", member.Client + "/readyz"];
         foreach (string probe in probes)
         {
-            await Wait.UntilAsync(
-                () => member.AskAsync(probe),
-                response => response.Status == HttpStatusCode.OK
-            );
+            await Wait.UntilAsync(() => member.AskAsync(probe), response => response.Status == HttpStatusCode.OK);
         }
 
         member.App.Lifetime.StopApplication();

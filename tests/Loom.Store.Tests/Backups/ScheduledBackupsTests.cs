@@ -151,7 +151,10 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         await Wait.UntilAsync(() => Metric(Failures) > 0, "a failure");
 
         File.Move(KeyFile, KeyFile + ".away");
-        await Wait.UntilAsync(() => errors.Lines.Any(line => line.Contains(KeyFile, StringComparison.Ordinal)), "the key");
+        await Wait.UntilAsync(
+            () => errors.Lines.Any(line => line.Contains(KeyFile, StringComparison.Ordinal)),
+            "the key"
+        );
         File.Delete(Folder);
         long? failures = Metric(Failures);
         await Wait.UntilAsync(() => Metric(Failures) > failures + 1, "more failures");

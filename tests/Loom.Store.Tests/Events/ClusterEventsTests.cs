@@ -105,7 +105,11 @@ internal sealed class ClusterEventsTests
     }
 
     private static async Task UntilAsync(LoomStore store, Func<LoomEvent, bool> wanted) =>
-        await Wait.UntilAsync(async () => await store.Diagnostics.EventsAsync(default), events => events.Any(wanted), events => string.Join('\n', events));
+        await Wait.UntilAsync(
+            async () => await store.Diagnostics.EventsAsync(default),
+            events => events.Any(wanted),
+            events => string.Join('\n', events)
+        );
 
     private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new() { DataDirectory = root, PasswordCost = 4 });
 }

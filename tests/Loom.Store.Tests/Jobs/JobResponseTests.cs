@@ -136,7 +136,10 @@ internal sealed class JobResponseTests
         );
         await jobs.EnqueueAsync(default);
         await (waiting ?? worker.NextAsync());
-        await Wait.UntilAsync(async () => (await jobs.IdsAsync(JobState.Running)).Length == 1, "the old lease is revoked");
+        await Wait.UntilAsync(
+            async () => (await jobs.IdsAsync(JobState.Running)).Length == 1,
+            "the old lease is revoked"
+        );
     }
 
     [Test]

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Loom.Raft;
 using Loom.Testing;
 using Loom.TestSupport;
@@ -21,12 +23,15 @@ internal sealed class ShortCallTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         await store.PutAsync("k", text);
-        await store.TransactAsync(t => t.When(Conditions.Value("k") == stored).Put("copy", text));
+        await store.TransactAsync(t => t.When(Conditions.Value("k") == text).Put("copy", text));
+        JsonTypeInfo<string> type = (JsonTypeInfo<string>)JsonSerializerOptions.Default.GetTypeInfo(typeof(string));
+        await store.PutAsync("trimmed", text, type);
 
-        foreach (string key in (string[])["k", "copy"])
+        foreach (string key in (string[])["k", "copy", "trimmed"])
         {
             Assert.That(Encoding.UTF8.GetString(store.Get(key)!.Value.Span), Is.EqualTo(stored));
             Assert.That(await store.GetAsync<string>(key), Is.EqualTo(text));
+            Assert.That(await store.GetAsync(key, type), Is.EqualTo(text));
         }
     }
 

@@ -67,7 +67,7 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
       h("h1", headline),
       details ? h("p", details) : null,
       !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
-      tone !== "good" && autopilot && !autopilotIdle ? h("p", `Autopilot: ${autopilot}`) : null,
+      tone !== "good" && autopilot && autopilotIdle === false ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
       members.flatMap(({ name, warnings }) => warnings.map((text) => note("warn", `${name}: ${text}`))),
     ),
