@@ -145,6 +145,7 @@ internal sealed class Simulation
                 HasLostLearner()
                 && cluster.Scheduler.RunUntil(cluster.Scheduler.Now + (2 * Replacement.LearnerTimeout), IsSettled)
             )
+            && !IsSettledWithoutWorkload(bound)
         )
         {
             throw new SimulationFailure(
@@ -160,6 +161,21 @@ internal sealed class Simulation
                     )
             );
         }
+    }
+
+    /// <summary>
+    /// With a window of one append, a sole voter can take writes faster than a new member gets them. So the clients stop,
+    /// and the member gets a round trip for each entry that it lacks.
+    /// </summary>
+    private bool IsSettledWithoutWorkload(long bound)
+    {
+        if (cluster.Swarm.InflightMessages > 1 || cluster.Checker.Membership.Newest.Configuration.Voters.Count() > 1)
+        {
+            return false;
+        }
+
+        cluster.WorkloadEnded = true;
+        return cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound + Present().Max(LeastCatchUp), IsSettled);
     }
 
     /// <summary>

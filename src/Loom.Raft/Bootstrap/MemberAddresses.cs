@@ -27,6 +27,9 @@ internal sealed class MemberAddresses
 
     // Up to this configuration the log is older than the start of this member: it was in the log then, or others knew it.
     private long startedAt;
+
+    // The same for entries that others held then without knowing them to be committed. They may never come.
+    private long heldByOthers;
     private long adopted;
     private bool hasCaughtUp;
 
@@ -78,7 +81,11 @@ internal sealed class MemberAddresses
     public void Hear(PeerHello theirs, Configuration committed)
     {
         Learn(theirs, committed);
-        startedAt = hasCaughtUp ? startedAt : Math.Max(startedAt, theirs.ConfigurationIndex);
+        if (!hasCaughtUp)
+        {
+            startedAt = Math.Max(startedAt, theirs.ConfigurationIndex);
+            heldByOthers = Math.Max(heldByOthers, theirs.LastIndex);
+        }
         Member? here = committed.Find(theirs.From);
         // The log of a new member does not hold it yet: then its word stands against what was said when it was added.
         bool moved =
@@ -129,7 +136,7 @@ internal sealed class MemberAddresses
     /// </summary>
     public void Adopt(Configuration committed, long index, Configuration newest)
     {
-        if (started is not null && !hasCaughtUp && index > adopted && index <= startedAt)
+        if (started is not null && index > adopted && index <= Math.Max(startedAt, heldByOthers))
         {
             moves[identity.Id] = new Move(started) { IsReached = true };
         }

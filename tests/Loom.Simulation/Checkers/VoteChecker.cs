@@ -11,7 +11,7 @@ namespace Loom.Simulation.Checkers;
 /// </summary>
 internal sealed class VoteChecker(SimCluster cluster)
 {
-    private readonly long timeout = cluster.Swarm.Timeout;
+    private readonly long timeout = cluster.Swarm.FailoverDelay;
     private readonly SortedDictionary<MemberId, long> awayAt = [];
     private MemberId[] voters = [];
     private long changedAt = long.MinValue;

@@ -112,7 +112,7 @@ internal sealed class MemberProcess
         );
         Snapshots = new SnapshotTraffic(member, this, random.Split("snapshots"));
         Votes =
-            cluster.Swarm.Timeout > 0
+            cluster.Swarm.FailoverDelay > 0
                 ? new VoteMoves(member, this, cluster.Network.Calm || random.Split("autopilot").Chance(0.85))
                 : null;
         Greeting = cluster.Swarm.MoveEvery > 0 ? new Greeting(member, this, recovered) : null;

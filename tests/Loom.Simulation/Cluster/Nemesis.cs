@@ -31,8 +31,8 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("full disk", swarm.FullDiskEvery, FillDisks);
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
         Outages outages = new(cluster, random.Split("outages"));
-        Repeat("outage", 3 * swarm.Timeout, _ => outages.Begin());
-        Repeat("datacenter loss", swarm.Timeout, new DatacenterLoss(cluster).Happen);
+        Repeat("outage", 3 * swarm.FailoverDelay, _ => outages.Begin());
+        Repeat("datacenter loss", swarm.FailoverDelay, new DatacenterLoss(cluster).Happen);
     }
 
     public void Stop()

@@ -12,7 +12,7 @@ internal sealed class Outages(SimCluster cluster, SimRandom random)
     {
         SimMember chosen = random.Pick(cluster.Members);
         int kind = random.Below(3);
-        long duration = cluster.Swarm.Timeout * random.Between(10, 50) / 10;
+        long duration = cluster.Swarm.FailoverDelay * random.Between(10, 50) / 10;
         cluster.Coverage.Outages++;
         cluster.Trace.Add(chosen.Number, "is away for {0} ms, kind {1}", duration / Ns.Millisecond, kind);
         foreach (

@@ -9,13 +9,13 @@ internal sealed class Settlement(SimCluster cluster)
 {
     private Configuration Newest => cluster.Checker.Membership.Newest.Configuration;
 
-    public bool IsExpected => cluster.Swarm.Timeout > 0 || cluster.Swarm.MoveEvery > 0;
+    public bool IsExpected => cluster.Swarm.FailoverDelay > 0 || cluster.Swarm.MoveEvery > 0;
 
     public void Demand()
     {
-        if (cluster.Swarm.Timeout > 0)
+        if (cluster.Swarm.FailoverDelay > 0)
         {
-            Await("votes-away", 60 * cluster.Swarm.Timeout, AreVotesBack);
+            Await("votes-away", 60 * cluster.Swarm.FailoverDelay, AreVotesBack);
         }
 
         if (cluster.Swarm.MoveEvery > 0)

@@ -185,7 +185,7 @@ internal sealed class SimCluster
         Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], [])
         {
             // In most seeds with an autopilot the members can mark stand-ins. In the others they are older.
-            FeatureLevel = Swarm.Timeout > 0 && seed % 50 != 39 ? FeatureLevel.StandIns : FeatureLevel.First,
+            FeatureLevel = Swarm.FailoverDelay > 0 && seed % 50 != 39 ? FeatureLevel.StandIns : FeatureLevel.First,
         };
         Checker.Membership = new MembershipChecker(Initial);
         Checker.Datacenters = new DatacenterChecker(Initial);
@@ -234,7 +234,7 @@ internal sealed class SimCluster
     public Moves Moves { get; }
 
     /// <summary>Callers change the voters, or the autopilot does.</summary>
-    public bool VotesMove => Changes.AreOn || Swarm.Timeout > 0;
+    public bool VotesMove => Changes.AreOn || Swarm.FailoverDelay > 0;
 
     public Coverage Coverage { get; } = new();
 

@@ -159,7 +159,7 @@ internal sealed record Swarm
     public long MoveEvery { get; init; }
 
     /// <summary>A voter that is unheard for so long gives its vote to a standby (E7); 0: the autopilot is off.</summary>
-    public long Timeout { get; init; }
+    public long FailoverDelay { get; init; }
 
     /// <summary>From this round trip on, a member counts commitment itself (E9); long.MaxValue: none does.</summary>
     public long FarRoundTrip { get; init; }
@@ -191,7 +191,7 @@ internal sealed record Swarm
             ChangeEvery = changeEvery,
             FarRoundTrip = HasCounters(seed) ? random.Split("counters").Pick([0, 0, 0, Ns.Millisecond]) : long.MaxValue,
             MoveEvery = moves ? random.Split("moves").Between(3, 15) * election : 0,
-            Timeout = movesVotes ? votes.Between(3, 6) * election : 0,
+            FailoverDelay = movesVotes ? votes.Between(3, 6) * election : 0,
             Goal = several && random.Chance(0.25) ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
             ElectionTimeout = election,
             Heartbeat = election / 10,

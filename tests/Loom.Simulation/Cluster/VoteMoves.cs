@@ -25,7 +25,7 @@ internal sealed class VoteMoves
         task = new AutopilotTask(
             new RaftNodeOptions
             {
-                AutopilotFailoverDelay = isOn ? TimeSpan.FromTicks(swarm.Timeout / 100) : TimeSpan.Zero,
+                AutopilotFailoverDelay = isOn ? TimeSpan.FromTicks(swarm.FailoverDelay / 100) : TimeSpan.Zero,
                 ElectionTimeout = TimeSpan.FromTicks(swarm.ElectionTimeout / 100),
             }
         );

@@ -44,6 +44,14 @@ internal sealed class SeedTests
         (120, "a new member became a voter by itself, and gave its datacenter a majority"),
         (625246, "the simulator gave a standby less time than its window of one entry needs to catch up"),
         (631793, "the simulator did not wait the minute after which a leader removes a learner that is gone"),
+        (
+            911818,
+            "a member took an old address of its own, which others held uncommitted at its start, for an operator's word"
+        ),
+        (
+            917963,
+            "the simulator let a sole voter take writes faster than a window of one entry carries them to a new member"
+        ),
     ];
 
     [Test]
