@@ -154,6 +154,24 @@ public sealed class MemberAddressesTests
         Assert.That(east.Formation.Hello(west.Id, ChannelKind.Control).PeerUrls, Is.EqualTo([expected]));
     }
 
+    /// <summary>West holds the entry when east starts, but learns only later that it is committed.</summary>
+    [Test]
+    public void An_entry_that_was_not_committed_at_the_start_is_older_than_the_options_too()
+    {
+        Start(east, Three);
+        west.Formation.Report(west.Id, 1);
+        _ = east.Dial(west);
+        east.Formation.Report(west.Id, 0);
+
+        Configuration current = south.Formation.Decided!;
+        Member[] changed =
+        [
+            .. current.Members.Select(m => m.Name == "east" ? m with { PeerUrls = ["http://h8:1"] } : m),
+        ];
+        east.Adopt(1, current with { Members = changed });
+        Assert.That(east.Formation.Hello(west.Id, ChannelKind.Control).PeerUrls, Is.EqualTo(["http://h1:1"]));
+    }
+
     [Test]
     public void An_address_that_another_member_has_is_not_written_down()
     {

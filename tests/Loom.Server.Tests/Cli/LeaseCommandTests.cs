@@ -1,4 +1,3 @@
-using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

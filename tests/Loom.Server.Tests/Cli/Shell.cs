@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Loom.Server.Tests.Hosting;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -82,7 +82,7 @@ internal sealed class ServedCluster : IAsyncDisposable
                         .All(i => nodes[i] is null || errors[i].Read().Contains("ready:", StringComparison.Ordinal))
                 ),
             ready => ready,
-            () => Errors
+            _ => Errors
         );
 
     public async Task StopAsync(int i)

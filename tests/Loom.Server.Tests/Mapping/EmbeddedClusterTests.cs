@@ -2,7 +2,6 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;

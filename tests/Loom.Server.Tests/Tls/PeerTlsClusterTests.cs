@@ -53,7 +53,7 @@ internal sealed class PeerTlsClusterTests
             await Wait.UntilAsync(
                 () => Task.FromResult(acknowledged.Count),
                 count => count >= wanted,
-                () => cluster.Errors
+                _ => cluster.Errors
             );
         }
 
@@ -90,7 +90,7 @@ internal sealed class PeerTlsClusterTests
             run =>
                 !run.Output.Contains("has no connection with", StringComparison.Ordinal)
                 && run.Output.Contains("You can lose any one", StringComparison.Ordinal),
-            () => cluster.Errors
+            _ => cluster.Errors
         );
     }
 

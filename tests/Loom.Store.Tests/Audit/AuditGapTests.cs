@@ -3,7 +3,6 @@ using Loom.Store.Apply;
 using Loom.Store.Audit;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
-using Loom.Store.Tests.Events;
 using Loom.Testing.Storage;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging;

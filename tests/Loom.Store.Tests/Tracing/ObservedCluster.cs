@@ -1,6 +1,5 @@
 using Loom.Raft;
 using Loom.TestSupport;
-using NUnit.Framework;
 
 namespace Loom.Store.Tests.Tracing;
 
