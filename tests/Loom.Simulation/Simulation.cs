@@ -325,13 +325,20 @@ internal sealed class Simulation
     {
         // Who got past the handshake with an empty disk is no member that anybody counts on.
         members.RemoveAll(m => !m.MayVote);
-        foreach (SimMember member in members)
+        foreach (SimMember member in members.ToArray())
         {
             long bound = (80 * cluster.Swarm.ElectionTimeout) + (10 * Ns.Second) + LeastCatchUp(member);
             Progress progress = new(cluster, member, 1000 + member.Number);
             progress.Start();
             if (!cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, () => progress.IsDone))
             {
+                // A change whose caller gave up waiting may still be made after all others, and remove this member.
+                if (cluster.Changes.AreOn && !Present().Contains(member))
+                {
+                    members.Remove(member);
+                    continue;
+                }
+
                 throw new SimulationFailure(
                     "no-liveness",
                     $"no write through n{member.Number} was acknowledged within {bound / Ns.Second} s after {whom} was healed: {progress.Last}"

@@ -52,6 +52,7 @@ internal sealed class SeedTests
             917963,
             "the simulator let a sole voter take writes faster than a window of one entry carries them to a new member"
         ),
+        (946563, "the simulator demanded a write through a member that a late change had removed"),
     ];
 
     [Test]
