@@ -301,7 +301,13 @@ internal static class Program
             DefaultValueFactory = _ => "5c90263",
         };
         Option<int> rounds = new("--rounds") { DefaultValueFactory = _ => 7 };
-        Command command = new("versions", "puts on an earlier build and on today's") { before, rounds, output, root };
+        Command command = new("versions", "puts and gets on an earlier build and on today's")
+        {
+            before,
+            rounds,
+            output,
+            root,
+        };
         command.SetAction(
             (parsed, token) =>
                 WithRootAsync(parsed.GetValue(root)!, r =>

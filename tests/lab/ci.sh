@@ -17,8 +17,8 @@ fi
 export PATH="$app:$PATH"
 seconds="${LAB_SECONDS:-45}"
 
-# The last version before members said theirs, built from the history of this repository, once.
-before=5c90263
+# The last version before the public API was reshaped, built once from the history of this repository. UpgradeTests has older ones.
+before=9e56058
 build_before() {
     local sources status
     [ -x "bin/$before/loom" ] && return

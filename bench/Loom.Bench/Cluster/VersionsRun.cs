@@ -4,12 +4,19 @@ using System.Text;
 namespace Loom.Bench.Cluster;
 
 /// <summary>
-/// Puts on three members of an earlier build and on three of today's. The builds take turns, and each round begins with
-/// the other one, so that what else the machine does falls on both.
+/// Puts and gets on three members of an earlier build and on three of today's. The builds take turns, and each round
+/// begins with the other one, so that what else the machine does falls on both.
 /// </summary>
 internal static class VersionsRun
 {
-    private static readonly int[] Clients = [1, 32, 256];
+    private static readonly LoadSpec[] Loads =
+    [
+        Load("put", 1),
+        Load("put", 32),
+        Load("put", 256),
+        Load("get", 1),
+        Load("get", 32),
+    ];
 
     public static async Task<int> RunAsync(
         string before,
@@ -28,17 +35,16 @@ internal static class VersionsRun
         await using LoomNodePeer today = new(Path.Combine(root, "today"));
         await old.StartAsync(token);
         await today.StartAsync(token);
-        Dictionary<int, List<(double Before, double Today)>> results = Clients.ToDictionary(
-            clients => clients,
+        Dictionary<LoadSpec, List<(double Before, double Today)>> results = Loads.ToDictionary(
+            spec => spec,
             _ => new List<(double, double)>()
         );
 
         // Round 0 is not counted: a just-in-time compiler needs it.
         for (int round = 0; round <= rounds; round++)
         {
-            foreach (int clients in Clients)
+            foreach (LoadSpec spec in Loads)
             {
-                LoadSpec spec = new("put", clients, 3, 0.8, 256, 100_000);
                 bool oldFirst = round % 2 == 0;
                 LoadResult first = await (oldFirst ? old : today).RunAsync(spec, token);
                 LoadResult second = await (oldFirst ? today : old).RunAsync(spec, token);
@@ -46,11 +52,11 @@ internal static class VersionsRun
                     ? (first.OpsPerSecond, second.OpsPerSecond)
                     : (second.OpsPerSecond, first.OpsPerSecond);
                 Console.Error.WriteLine(
-                    $"round {round}: {clients} clients: {pair.Before:N0}/s before, {pair.Today:N0}/s today, {first.Errors + second.Errors} errors"
+                    $"round {round}: {spec.Operation}, {spec.Clients} clients: {pair.Before:N0}/s before, {pair.Today:N0}/s today, {first.Errors + second.Errors} errors"
                 );
                 if (round > 0)
                 {
-                    results[clients].Add(pair);
+                    results[spec].Add(pair);
                 }
             }
         }
@@ -62,10 +68,13 @@ internal static class VersionsRun
         return 0;
     }
 
+    /// <summary>The keys are few, so that the puts have written each of them before a get is counted.</summary>
+    private static LoadSpec Load(string operation, int clients) => new(operation, clients, 2, 0.4, 256, 2_000);
+
     private static string Table(
         string before,
         string commandLine,
-        Dictionary<int, List<(double Before, double Today)>> results
+        Dictionary<LoadSpec, List<(double Before, double Today)>> results
     )
     {
         StringBuilder text = new();
@@ -73,21 +82,21 @@ internal static class VersionsRun
             .AppendLine()
             .AppendLine(
                 CultureInfo.InvariantCulture,
-                $"Commit {Report.Commit()} against {before}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Puts of 256 B on three members, closed loop, medians of interleaved rounds after one that is not counted."
+                $"Commit {Report.Commit()} against {before}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Puts and linearizable gets of 256 B on three members, closed loop, medians of interleaved rounds after one that is not counted."
             )
             .AppendLine()
             .AppendLine(
-                "| clients | before, puts/s | today, puts/s | ratio of the medians | ratio in each round | median |"
+                "| call | clients | before, calls/s | today, calls/s | ratio of the medians | ratio in each round | median |"
             )
-            .AppendLine("|---|---|---|---|---|---|");
-        foreach ((int clients, List<(double Before, double Today)> pairs) in results)
+            .AppendLine("|---|---|---|---|---|---|---|");
+        foreach ((LoadSpec spec, List<(double Before, double Today)> pairs) in results)
         {
             double old = Median(pairs.Select(pair => pair.Before));
             double today = Median(pairs.Select(pair => pair.Today));
             double[] ratios = [.. pairs.Select(pair => pair.Today / pair.Before)];
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"| {clients} | {old:N0} | {today:N0} | {today / old:0.00} | {string.Join(" · ", ratios.Select(r => r.ToString("0.00", CultureInfo.InvariantCulture)))} | {Median(ratios):0.00} |"
+                $"| {spec.Operation} | {spec.Clients} | {old:N0} | {today:N0} | {today / old:0.00} | {string.Join(" · ", ratios.Select(r => r.ToString("0.00", CultureInfo.InvariantCulture)))} | {Median(ratios):0.00} |"
             );
         }
 
