@@ -21,12 +21,32 @@ def opened(feed, name, kind="nupkg"):
     return files, ElementTree.fromstring(files[f"{name}.nuspec"]).find("{*}metadata")
 
 
+def dependencies(feed, name):
+    return {needed.get("id"): needed for needed in opened(feed, name)[1].iterfind(".//{*}dependency")}
+
+
 class Packages(Case):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.feed = cls.folder / "feed"
         run(PACKAGING / "nuget/build", cls.feed, env=QUICK, limit=1200)
+
+    def write_project(self, project, sdk, kind, packages):
+        """Its packages come from the feed, and what those need from the build's cache: no network."""
+        version = opened(self.feed, "Loom.Store")[1].findtext("{*}version")
+        references = "".join(f'<PackageReference Include="{name}" Version="{version}" />' for name in packages)
+        (project / f"{project.name}.csproj").write_text(
+            f"""<Project Sdk="{sdk}">
+              <PropertyGroup>
+                <TargetFramework>net10.0</TargetFramework><OutputType>{kind}</OutputType>
+                <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>
+                <RestoreSources>{self.feed}</RestoreSources><RestorePackagesPath>{self.folder}/restored</RestorePackagesPath>
+                <RestoreFallbackFolders>{RESTORED}</RestoreFallbackFolders>
+              </PropertyGroup>
+              <ItemGroup>{references}</ItemGroup>
+            </Project>"""
+        )
 
     def test_each_package_has_its_own_readme_an_icon_tags_and_symbols(self):
         self.assertEqual(len(list(self.feed.glob("*.nupkg"))), len(list(REPOSITORY.glob("src/*/*.csproj"))))
@@ -54,6 +74,25 @@ class Packages(Case):
                 if needed.get("id") in LIBRARIES:
                     self.assertEqual(needed.get("version").strip("[]"), version)
 
+    def test_each_library_holds_its_assembly_and_its_documentation(self):
+        for name in LIBRARIES:
+            files, _ = opened(self.feed, name)
+            self.assertIn(f"lib/net10.0/{name}.dll", files)
+            self.assertIn(f"lib/net10.0/{name}.xml", files)
+
+    def test_users_do_not_compile_against_dotnext_or_faster(self):
+        for name, hidden in ("Loom.Raft", "DotNext.Net.Cluster"), ("Loom.Store", "Microsoft.FASTER.Core"):
+            parts = dependencies(self.feed, name)[hidden].get("include", "All").split(",")
+            self.assertIn("Runtime", parts)
+            self.assertNotIn("Compile", parts)
+
+    def test_the_package_for_tests_needs_the_same_version_of_the_store_and_no_test_framework(self):
+        version = opened(self.feed, "Loom.Testing")[1].findtext("{*}version")
+        needed = dependencies(self.feed, "Loom.Testing")
+        for name in "Loom.Raft", "Loom.Store":
+            self.assertEqual(needed[name].get("version"), f"[{version}]")
+        self.assertNotRegex(" ".join(needed), "(?i)nunit|xunit|mstest")
+
     def test_the_samples_of_the_readmes_compile_against_the_packages(self):
         project = self.folder / "samples"
         project.mkdir()
@@ -61,20 +100,21 @@ class Packages(Case):
             (code,) = re.findall(r"(?s)```csharp\n(.*?)```", opened(self.feed, name)[0]["README.md"].decode())
             usings, body = code.split("\n\n", 1)
             (project / f"{name}.cs").write_text(f"{usings}\nclass Sample{number} {{ async Task Run() {{\n{body}}} }}")
-        version = opened(self.feed, "Loom.Store")[1].findtext("{*}version")
-        references = "".join(f'<PackageReference Include="{name}" Version="{version}" />' for name in LIBRARIES)
-        (project / "samples.csproj").write_text(
-            f"""<Project Sdk="Microsoft.NET.Sdk.Web">
-              <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework><OutputType>Library</OutputType>
-                <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><NuGetAudit>false</NuGetAudit>
-                <RestoreSources>{self.feed}</RestoreSources><RestorePackagesPath>{self.folder}/restored</RestorePackagesPath>
-                <RestoreFallbackFolders>{RESTORED}</RestoreFallbackFolders>
-              </PropertyGroup>
-              <ItemGroup>{references}</ItemGroup>
-            </Project>"""
-        )
+        self.write_project(project, "Microsoft.NET.Sdk.Web", "Library", LIBRARIES)
         run("dotnet", "build", project, "-v", "q", env=QUICK)
+
+    def test_a_program_that_refers_to_the_store_alone_runs(self):
+        project = self.folder / "program"
+        project.mkdir()
+        (project / "Program.cs").write_text(
+            """using Loom.Store;
+
+            await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = "data" });
+            await using LockHandle hold = await new LoomLock(store, "jobs").AcquireAsync();
+            Console.WriteLine("written at " + await hold.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray()));"""
+        )
+        self.write_project(project, "Microsoft.NET.Sdk", "Exe", ["Loom.Store"])
+        self.assertIn("written at 3", run("dotnet", "run", cwd=project, env=QUICK))
 
     def test_the_tool_installs_and_serves(self):
         files, _ = opened(self.feed, "loom")

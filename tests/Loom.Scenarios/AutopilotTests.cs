@@ -16,21 +16,19 @@ namespace Loom.Scenarios;
 [NonParallelizable]
 public sealed class AutopilotTests
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
-
     [Test]
     [Category(Tier.Slow)]
     public async Task A_cluster_that_lost_a_datacenter_can_lose_one_more_member()
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-failover-delay", "3s");
+        using ProcessCluster cluster = await Clusters.SixAsync("--autopilot-failover-delay", "3s");
         using ScenarioWorkload workload = new(cluster, seed: 31);
         workload.Start();
         await UntilAsync(cluster, "the members can mark stand-ins", async () =>
-            (await cluster.StatusAsync(cluster.Nodes[0]))?.FeatureLevel >= 7
+            (await cluster.StatusAsync(cluster.Members[0]))?.FeatureLevel >= 7
         );
         string before = await RolesAsync(cluster);
-        LoomProcess leader = await cluster.LeaderAsync();
-        foreach (LoomProcess node in cluster.In(leader.Datacenter))
+        MemberProcess leader = await cluster.LeaderAsync();
+        foreach (MemberProcess node in cluster.In(leader.Datacenter))
         {
             node.Kill();
         }
@@ -44,11 +42,11 @@ public sealed class AutopilotTests
         );
         Assert.That(await RunAsync(cluster, "status"), Does.Contain("You can lose any one more voter"));
 
-        LoomProcess another = cluster.Nodes.First(n => n.IsRunning && !n.IsStandby);
+        MemberProcess another = cluster.Members.First(n => n.IsRunning && !n.IsStandby);
         another.Kill();
         long acknowledged = workload.Acknowledged;
         await UntilAsync(cluster, "writes go on", () => Task.FromResult(workload.Acknowledged > acknowledged + 20));
-        foreach (LoomProcess node in cluster.Nodes.Where(n => !n.IsRunning).ToArray())
+        foreach (MemberProcess node in cluster.Members.Where(n => !n.IsRunning).ToArray())
         {
             cluster.Start(node);
         }
@@ -58,28 +56,28 @@ public sealed class AutopilotTests
         await ScenarioVerdict.CheckAsync(cluster, workload);
     }
 
-    private static async Task UntilAsync(LoomCluster cluster, string what, Func<Task<bool>> isSo)
+    private static async Task UntilAsync(ProcessCluster cluster, string what, Func<Task<bool>> isSo)
     {
         Stopwatch watch = Stopwatch.StartNew();
-        while (!await isSo())
+        try
         {
-            Assert.That(
-                watch.Elapsed,
-                Is.LessThan(Limit),
-                $"not yet: {what}\n{await RunAsync(cluster, "status")}\n{await RunAsync(cluster, "autopilot")}\n{cluster.Outputs()}"
-            );
-            await Task.Delay(200);
+            await cluster.UntilAsync(isSo, "not yet: " + what);
+        }
+        catch (AssertionException)
+        {
+            TestContext.Out.WriteLine(await RunAsync(cluster, "status") + await RunAsync(cluster, "autopilot"));
+            throw;
         }
 
         TestContext.Out.WriteLine($"{what} after {watch.Elapsed.TotalSeconds:F1} s");
     }
 
     /// <summary>As every member that answers has them; empty while they differ or voters change.</summary>
-    private static async Task<string> RolesAsync(LoomCluster cluster)
+    private static async Task<string> RolesAsync(ProcessCluster cluster)
     {
         string[] all =
         [
-            .. (await Task.WhenAll(cluster.Nodes.Select(cluster.StatusAsync))).Select(status =>
+            .. (await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync))).Select(status =>
                 status is null ? "" : string.Join(", ", status.Members.Select(Describe).Order(StringComparer.Ordinal))
             ),
         ];
@@ -89,7 +87,7 @@ public sealed class AutopilotTests
     private static string Describe(ClusterMember member) => $"{member.Name} {member.Role}";
 
     /// <summary>What a command of <c>loom</c> prints, asked of members that run.</summary>
-    private static async Task<string> RunAsync(LoomCluster cluster, string command)
+    private static async Task<string> RunAsync(ProcessCluster cluster, string command)
     {
         using StringWriter output = new();
         CommandContext context = new()
@@ -101,7 +99,11 @@ public sealed class AutopilotTests
             IsInputRedirected = true,
         };
         _ = await LoomCommandLine.RunAsync(
-            [command, "--endpoints", string.Join(',', cluster.Nodes.Where(n => n.IsRunning).Select(n => n.Endpoint))],
+            [
+                command,
+                "--endpoints",
+                string.Join(',', cluster.Members.Where(n => n.IsRunning).Select(n => n.ClientUrl)),
+            ],
             context,
             [],
             CancellationToken.None

@@ -23,9 +23,9 @@ public sealed class CheckpointKillTests
         int kills = TestRun.Rounds;
         int seed = Environment.TickCount;
         Random random = new(seed);
-        using LoomCluster cluster = await LoomCluster.StartOneAsync("--snapshot-count", "200");
-        LoomProcess node = cluster.Nodes[0];
-        OwnedKeys keys = new(cluster, node);
+        using ProcessCluster cluster = await Clusters.OneAsync(["--snapshot-count", "200"]);
+        MemberProcess node = cluster.Members[0];
+        OwnedKeys keys = new(node);
         CheckpointWatch watch = new(node);
         keys.Start();
         SortedDictionary<string, int> struck = new(StringComparer.Ordinal);
@@ -64,7 +64,7 @@ public sealed class CheckpointKillTests
     /// At some part of the time that a checkpoint takes, the shorter one of two in the same life: after a start they
     /// become faster. On a thread that does nothing else, for it is a matter of milliseconds.
     /// </summary>
-    private static Task KillInsideAsync(LoomProcess node, CheckpointWatch watch, double part) =>
+    private static Task KillInsideAsync(MemberProcess node, CheckpointWatch watch, double part) =>
         Task.Run(() =>
         {
             TimeSpan delay = Timeout;
@@ -84,6 +84,6 @@ public sealed class CheckpointKillTests
             node.Kill();
         });
 
-    private static void AwaitBegin(LoomProcess node, CheckpointWatch watch) =>
-        Assert.That(watch.AwaitBegin(Timeout), Is.True, "no checkpoint is taken\n" + node.Output());
+    private static void AwaitBegin(MemberProcess node, CheckpointWatch watch) =>
+        Assert.That(watch.AwaitBegin(Timeout), Is.True, "no checkpoint is taken\n" + node.Tail());
 }

@@ -17,7 +17,7 @@ public sealed class DatacenterLossTests
     [Category(Tier.Slow)]
     public Task Acknowledged_writes_survive_kill_9_of_the_leader() => RunAsync(1, async cluster =>
         {
-            LoomProcess leader = await cluster.LeaderAsync();
+            MemberProcess leader = await cluster.LeaderAsync();
             leader.Kill();
             await Task.Delay(TimeSpan.FromSeconds(3));
             cluster.Start(leader);
@@ -27,8 +27,8 @@ public sealed class DatacenterLossTests
     [Category(Tier.Slow)]
     public Task Acknowledged_writes_survive_kill_9_of_a_follower() => RunAsync(2, async cluster =>
         {
-            LoomProcess leader = await cluster.LeaderAsync();
-            LoomProcess follower = cluster.Nodes.First(n => !n.IsStandby && n != leader);
+            MemberProcess leader = await cluster.LeaderAsync();
+            MemberProcess follower = cluster.Members.First(n => !n.IsStandby && n != leader);
             follower.Kill();
             await Task.Delay(TimeSpan.FromSeconds(2));
             cluster.Start(follower);
@@ -38,13 +38,13 @@ public sealed class DatacenterLossTests
     public Task Acknowledged_writes_survive_the_loss_of_the_leaders_datacenter() => RunAsync(3, async cluster =>
         {
             string datacenter = (await cluster.LeaderAsync()).Datacenter;
-            foreach (LoomProcess node in cluster.In(datacenter))
+            foreach (MemberProcess node in cluster.In(datacenter))
             {
                 node.Kill();
             }
 
             await Task.Delay(TimeSpan.FromSeconds(3));
-            foreach (LoomProcess node in cluster.In(datacenter))
+            foreach (MemberProcess node in cluster.In(datacenter))
             {
                 cluster.Start(node);
             }
@@ -54,13 +54,13 @@ public sealed class DatacenterLossTests
     [Category(Tier.Slow)]
     public Task Acknowledged_writes_survive_kill_9_of_all_six_at_once() => RunAsync(4, async cluster =>
         {
-            foreach (LoomProcess node in cluster.Nodes)
+            foreach (MemberProcess node in cluster.Members)
             {
                 node.Kill();
             }
 
             await Task.Delay(TimeSpan.FromMilliseconds(300));
-            foreach (LoomProcess node in cluster.Nodes)
+            foreach (MemberProcess node in cluster.Members)
             {
                 cluster.Start(node);
             }
@@ -70,15 +70,15 @@ public sealed class DatacenterLossTests
     [Category(Tier.Slow)]
     public Task A_leader_that_is_stopped_and_wakes_up_serves_nothing_stale() => RunAsync(5, async cluster =>
         {
-            LoomProcess leader = await cluster.LeaderAsync();
+            MemberProcess leader = await cluster.LeaderAsync();
             leader.Pause();
             await Task.Delay(TimeSpan.FromSeconds(3));
             leader.Resume();
         });
 
-    private static async Task RunAsync(int seed, Func<LoomCluster, Task> fault)
+    private static async Task RunAsync(int seed, Func<ProcessCluster, Task> fault)
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync();
+        using ProcessCluster cluster = await Clusters.SixAsync();
         using ScenarioWorkload workload = new(cluster, seed);
         for (int round = 0; round < TestRun.Rounds; round++)
         {

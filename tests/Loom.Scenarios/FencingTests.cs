@@ -241,16 +241,8 @@ public sealed class FencingTests
 
         public async Task UntilAsync(Func<bool> condition, string what)
         {
-            DateTime until = DateTime.UtcNow.AddSeconds(60);
-            while (!condition())
-            {
-                if (DateTime.UtcNow > until || watching.IsCompleted)
-                {
-                    throw new TimeoutException($"{what} ({watching.Exception?.Message})\n{Outputs()}");
-                }
-
-                await Task.Delay(10);
-            }
+            await Wait.UntilAsync(() => watching.IsCompleted || condition(), () => $"{what}\n{Outputs()}");
+            Assert.That(watching.IsCompleted, Is.False, () => $"the watch has ended: {watching.Exception?.Message}");
         }
 
         public void RequireOrder()

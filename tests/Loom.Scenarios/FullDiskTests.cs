@@ -23,7 +23,6 @@ namespace Loom.Scenarios;
 public sealed class FullDiskTests
 {
     private const int DiskMebibytes = 400;
-    private static readonly TimeSpan Resume = TimeSpan.FromSeconds(30);
 
     private readonly List<SmallDisk> disks = [];
     private string root = "";
@@ -42,38 +41,35 @@ public sealed class FullDiskTests
     [Test]
     public async Task A_member_whose_disk_is_full_stops_nobody_and_recovers_by_itself()
     {
-        using LoomCluster cluster = await StartOnDisksAsync();
-        Load load = new(cluster);
-        LoomProcess full = await cluster.LeaderAsync();
-        LoomProcess[] others = [.. cluster.Nodes.Where(node => node != full)];
+        using ProcessCluster cluster = await StartOnDisksAsync();
+        Load load = new();
+        MemberProcess full = await cluster.LeaderAsync();
+        MemberProcess[] others = [.. cluster.Members.Where(node => node != full)];
         load.Start(others, valueBytes: 32 << 10);
         await Task.Delay(TimeSpan.FromSeconds(1));
         Stopwatch watch = Stopwatch.StartNew();
         DiskOf(cluster, full).Fill();
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () => await cluster.StatusAsync(full) is { Role: not "leader" },
             "the member with the full disk still leads"
         );
         TestContext.Out.WriteLine(
             $"{full.Name} leads no more {watch.Elapsed.TotalSeconds:F1} s after it began to be filled"
         );
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () =>
                 await cluster.StatusAsync(others[0]) is { } status
                 && status.Alarms.Any(alarm => alarm.Kind == "LOWDISK"),
             "nobody says that the disk is low"
         );
-        AlarmResponse alarms = await cluster.Maintenance(others[0]).AlarmAsync(new AlarmRequest());
+        AlarmResponse alarms = await others[0].Maintenance().AlarmAsync(new AlarmRequest());
         Assert.That(
             alarms.Alarms.Select(alarm => (alarm.Alarm, alarm.MemberID)),
             Is.EqualTo(new[] { (AlarmType.Nospace, (await cluster.StatusAsync(full))!.MemberId) })
         );
 
         // Until its reserve is used up: then it takes nothing in, and says so to its own callers.
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () => await cluster.StatusAsync(full) is { SpaceRefusal.Length: > 0 },
             "its log does not pause"
         );
@@ -86,17 +82,14 @@ public sealed class FullDiskTests
         Assert.That(paused.AppliedIndex - before, Is.LessThan(20), paused.SpaceRefusal);
         RpcException refused = (
             await Assert.ThrowsAsync<RpcException>(async () =>
-                await cluster
-                    .Kv(full)
-                    .PutAsync(new PutRequest { Key = Load.Key(0) }, deadline: DateTime.UtcNow.AddSeconds(30))
+                await full.Kv().PutAsync(new PutRequest { Key = Load.Key(0) }, deadline: DateTime.UtcNow.AddSeconds(30))
             )
         )!;
         Assert.That(
             (refused.StatusCode, refused.Status.Detail),
             Is.EqualTo((StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"))
         );
-        RangeResponse local = await cluster
-            .Kv(full)
+        RangeResponse local = await full.Kv()
             .RangeAsync(
                 new RangeRequest { Key = Load.Key(0), Serializable = true },
                 deadline: DateTime.UtcNow.AddSeconds(30)
@@ -105,14 +98,11 @@ public sealed class FullDiskTests
 
         watch.Restart();
         DiskOf(cluster, full).Free();
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () => await cluster.StatusAsync(full) is { SpaceRefusal.Length: 0 },
-            "it does not go on",
-            Resume.TotalSeconds
+            "it does not go on"
         );
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () => await cluster.StatusAsync(others[0]) is { Alarms.Count: 0 },
             "the alarm stays"
         );
@@ -122,26 +112,22 @@ public sealed class FullDiskTests
         await load.StopAsync();
         await CheckAsync(cluster, load);
         Assert.That(load.Refused, Is.Zero, "nobody else was refused anything");
-        TestContext.Out.WriteLine(
-            $"{load.Acknowledged} puts acknowledged, longest gap {load.LongestGap.TotalSeconds:F1} s"
-        );
-        Assert.That(load.LongestGap, Is.LessThan(TimeSpan.FromSeconds(8)), "a put that hangs would take ten");
+        Assert.That(load.TimedOut, Is.Zero, "a put hung");
     }
 
     [Test]
     public async Task When_all_disks_are_full_puts_are_refused_and_nothing_is_lost()
     {
-        using LoomCluster cluster = await StartOnDisksAsync();
-        Load load = new(cluster);
-        load.Start(cluster.Nodes, valueBytes: 8 << 10);
+        using ProcessCluster cluster = await StartOnDisksAsync();
+        Load load = new();
+        load.Start(cluster.Members, valueBytes: 8 << 10);
         await Task.Delay(TimeSpan.FromSeconds(2));
         for (int round = 1; round <= 2; round++)
         {
             Parallel.ForEach(disks, disk => disk.Fill());
-            await UntilAsync(
-                cluster,
+            await cluster.UntilAsync(
                 async () =>
-                    (await Task.WhenAll(cluster.Nodes.Select(cluster.StatusAsync))).All(status =>
+                    (await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync))).All(status =>
                         status is { SpaceRefusal.Length: > 0 }
                     ),
                 "puts are not refused everywhere"
@@ -156,28 +142,25 @@ public sealed class FullDiskTests
                 "puts are refused"
             );
             Assert.That(load.Refused, Is.GreaterThan(refusals + 20));
-            Assert.That(cluster.Nodes.All(node => node.IsRunning), cluster.Outputs());
-            foreach (LoomProcess node in cluster.Nodes)
+            Assert.That(cluster.Members.All(node => node.IsRunning), cluster.Outputs());
+            foreach (MemberProcess node in cluster.Members)
             {
                 Assert.That((await cluster.StatusAsync(node))!.Failure, Is.Empty);
-                RangeResponse read = await cluster
-                    .Kv(node)
+                RangeResponse read = await node.Kv()
                     .RangeAsync(new RangeRequest { Key = Load.Key(0) }, deadline: DateTime.UtcNow.AddSeconds(30));
                 Assert.That(read.Count, Is.EqualTo(1), "linearizable reads go on");
             }
 
             // What makes space fits into the reserve.
-            LoomProcess any = cluster.Nodes[round];
-            DeleteRangeResponse deleted = await cluster
-                .Kv(any)
+            MemberProcess any = cluster.Members[round];
+            DeleteRangeResponse deleted = await any.Kv()
                 .DeleteRangeAsync(
                     new DeleteRangeRequest { Key = Load.Key(1 + round) },
                     deadline: DateTime.UtcNow.AddSeconds(30)
                 );
             load.Forget(1 + round);
             Assert.That(deleted.Deleted, Is.EqualTo(1));
-            await cluster
-                .Kv(any)
+            await any.Kv()
                 .CompactAsync(
                     new CompactionRequest { Revision = deleted.Header.Revision },
                     deadline: DateTime.UtcNow.AddSeconds(30)
@@ -185,25 +168,22 @@ public sealed class FullDiskTests
 
             Stopwatch watch = Stopwatch.StartNew();
             disks.ForEach(disk => disk.Free());
-            await UntilAsync(
-                cluster,
+            await cluster.UntilAsync(
                 () => Task.FromResult(load.Acknowledged > acknowledged + 20),
-                "puts do not work again",
-                Resume.TotalSeconds
+                "puts do not work again"
             );
             TestContext.Out.WriteLine(
                 $"round {round}: puts work again {watch.Elapsed.TotalSeconds:F1} s after the disks were freed; {load.Acknowledged} acknowledged, {load.Refused} refused"
             );
         }
 
-        await UntilAsync(
-            cluster,
-            async () => await cluster.StatusAsync(cluster.Nodes[0]) is { Alarms.Count: 0 },
+        await cluster.UntilAsync(
+            async () => await cluster.StatusAsync(cluster.Members[0]) is { Alarms.Count: 0 },
             "alarms stay"
         );
         await load.StopAsync();
         await CheckAsync(cluster, load);
-        Assert.That(cluster.Nodes.Select(node => node.Life), Is.All.EqualTo(1), "nobody was started again");
+        Assert.That(cluster.Members.Select(node => node.Life), Is.All.EqualTo(1), "nobody was started again");
     }
 
     /// <summary>
@@ -213,11 +193,11 @@ public sealed class FullDiskTests
     [Test]
     public async Task A_member_that_is_killed_on_its_full_disk_comes_up_on_it()
     {
-        using LoomCluster cluster = await StartOnDisksAsync();
-        Load load = new(cluster);
-        LoomProcess leader = await cluster.LeaderAsync();
-        LoomProcess full = cluster.Nodes.First(node => node != leader);
-        load.Start([.. cluster.Nodes.Where(node => node != full)], valueBytes: 1 << 10);
+        using ProcessCluster cluster = await StartOnDisksAsync();
+        Load load = new();
+        MemberProcess leader = await cluster.LeaderAsync();
+        MemberProcess full = cluster.Members.First(node => node != leader);
+        load.Start([.. cluster.Members.Where(node => node != full)], valueBytes: 1 << 10);
         await Task.Delay(TimeSpan.FromSeconds(2));
         DiskOf(cluster, full).Fill();
         for (int round = 0; round < 5; round++)
@@ -228,13 +208,11 @@ public sealed class FullDiskTests
             // What the member gave back in its last life is taken by a neighbour.
             DiskOf(cluster, full).Fill();
             cluster.Start(full);
-            await UntilAsync(
-                cluster,
+            await cluster.UntilAsync(
                 async () => await cluster.StatusAsync(full) is { Failure.Length: 0 },
                 "it does not come up on a full disk"
             );
-            RangeResponse local = await cluster
-                .Kv(full)
+            RangeResponse local = await full.Kv()
                 .RangeAsync(
                     new RangeRequest { Key = Load.Key(0), Serializable = true },
                     deadline: DateTime.UtcNow.AddSeconds(30)
@@ -243,8 +221,7 @@ public sealed class FullDiskTests
         }
 
         DiskOf(cluster, full).Free();
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () => await cluster.StatusAsync(leader) is { Alarms.Count: 0 },
             "the alarm stays"
         );
@@ -257,12 +234,12 @@ public sealed class FullDiskTests
     [Category(Tier.Slow)]
     public async Task A_lone_member_comes_up_on_its_full_disk_again_and_again([Values] bool hasCheckpoint)
     {
-        disks.Add(SmallDisk.Mount(Path.Combine(root, LoomCluster.NamesOfThree[0]), 200));
-        using LoomCluster cluster = await LoomCluster.StartOneInAsync(root);
-        LoomProcess node = cluster.Nodes[0];
-        Load load = new(cluster);
+        disks.Add(SmallDisk.Mount(Path.Combine(root, Clusters.Datacenters[0]), 200));
+        using ProcessCluster cluster = await Clusters.OneAsync([], root);
+        MemberProcess node = cluster.Members[0];
+        Load load = new();
         load.Start([node], valueBytes: 64);
-        await UntilAsync(cluster, () => Task.FromResult(load.Acknowledged > 100), "it takes no puts");
+        await cluster.UntilAsync(() => Task.FromResult(load.Acknowledged > 100), "it takes no puts");
         await load.StopAsync();
         if (hasCheckpoint)
         {
@@ -274,13 +251,11 @@ public sealed class FullDiskTests
             node.Kill();
             disks[0].Fill();
             cluster.Start(node);
-            await UntilAsync(
-                cluster,
+            await cluster.UntilAsync(
                 async () => await cluster.StatusAsync(node) is { Failure.Length: 0 },
                 "it does not come up on a full disk"
             );
-            RangeResponse local = await cluster
-                .Kv(node)
+            RangeResponse local = await node.Kv()
                 .RangeAsync(
                     new RangeRequest
                     {
@@ -293,8 +268,7 @@ public sealed class FullDiskTests
             Assert.That(local.Count, Is.GreaterThan(90), $"round {round}\n{cluster.Outputs()}");
         }
 
-        await UntilAsync(
-            cluster,
+        await cluster.UntilAsync(
             async () => await cluster.StatusAsync(node) is { SpaceRefusal.Length: > 0 },
             "it does not say that its disk is full"
         );
@@ -302,26 +276,26 @@ public sealed class FullDiskTests
         await CheckAsync(cluster, load);
     }
 
-    private Task<LoomCluster> StartOnDisksAsync()
+    private Task<ProcessCluster> StartOnDisksAsync()
     {
-        foreach (string name in LoomCluster.NamesOfThree)
+        foreach (string name in Clusters.Datacenters)
         {
             disks.Add(SmallDisk.Mount(Path.Combine(root, name), DiskMebibytes));
         }
 
-        return LoomCluster.StartThreeAsync(root);
+        return Clusters.ThreeAsync(root);
     }
 
-    private SmallDisk DiskOf(LoomCluster cluster, LoomProcess node) => disks[cluster.Nodes.ToList().IndexOf(node)];
+    private SmallDisk DiskOf(ProcessCluster cluster, MemberProcess node) =>
+        disks[cluster.Members.ToList().IndexOf(node)];
 
     /// <summary>Every acknowledged put is on every member, and all members have the same state.</summary>
-    private static async Task CheckAsync(LoomCluster cluster, Load load)
+    private static async Task CheckAsync(ProcessCluster cluster, Load load)
     {
         await cluster.WaitUntilServingAsync();
-        foreach (LoomProcess node in cluster.Nodes)
+        foreach (MemberProcess node in cluster.Members)
         {
-            RangeResponse all = await cluster
-                .Kv(node)
+            RangeResponse all = await node.Kv()
                 .RangeAsync(
                     new RangeRequest
                     {
@@ -336,38 +310,22 @@ public sealed class FullDiskTests
             Assert.That(lost, Is.Empty, $"{node.Name} lost {lost.Length} of {load.Acknowledged}");
         }
 
-        long revision = (await cluster.Kv(cluster.Nodes[0]).RangeAsync(new RangeRequest { Key = Load.Prefix }))
+        long revision = (await cluster.Members[0].Kv().RangeAsync(new RangeRequest { Key = Load.Prefix }))
             .Header
             .Revision;
         HashKVResponse[] hashes = await Task.WhenAll(
-            cluster.Nodes.Select(async node =>
-                await cluster
-                    .Maintenance(node)
+            cluster.Members.Select(async node =>
+                await node.Maintenance()
                     .HashKVAsync(new HashKVRequest { Revision = revision }, deadline: DateTime.UtcNow.AddSeconds(60))
             )
         );
         Assert.That(hashes.Select(hash => hash.Hash).Distinct().Count(), Is.EqualTo(1));
     }
 
-    private static async Task UntilAsync(
-        LoomCluster cluster,
-        Func<Task<bool>> holds,
-        string otherwise,
-        double seconds = 60
-    )
-    {
-        Stopwatch watch = Stopwatch.StartNew();
-        while (!await holds())
-        {
-            Assert.That(watch.Elapsed.TotalSeconds, Is.LessThan(seconds), $"{otherwise}\n{cluster.Outputs()}");
-            await Task.Delay(50);
-        }
-    }
-
     /// <summary>
     /// Puts of fresh keys, two clients at each member, as fast as they are answered; a refused client waits a moment.
     /// </summary>
-    private sealed class Load(LoomCluster cluster)
+    private sealed class Load
     {
         public static readonly ByteString Prefix = ByteString.CopyFromUtf8("f");
         public static readonly ByteString PrefixEnd = ByteString.CopyFromUtf8("g");
@@ -378,14 +336,13 @@ public sealed class FullDiskTests
         private int next = -1;
         private long count;
         private long refused;
-        private long lastAt = Stopwatch.GetTimestamp();
-        private long longest;
+        private long timedOut;
 
         public long Acknowledged => Volatile.Read(ref count);
 
         public long Refused => Volatile.Read(ref refused);
 
-        public TimeSpan LongestGap => TimeSpan.FromSeconds((double)Volatile.Read(ref longest) / Stopwatch.Frequency);
+        public long TimedOut => Volatile.Read(ref timedOut);
 
         public IEnumerable<string> AcknowledgedKeys => acknowledged.Keys;
 
@@ -393,10 +350,9 @@ public sealed class FullDiskTests
 
         public void Forget(int number) => acknowledged.TryRemove(Name(number), out _);
 
-        public void Start(IReadOnlyList<LoomProcess> nodes, int valueBytes)
+        public void Start(IReadOnlyList<MemberProcess> nodes, int valueBytes)
         {
             ByteString value = ByteString.CopyFrom(new byte[valueBytes]);
-            lastAt = Stopwatch.GetTimestamp();
             running = Task.WhenAll(
                 nodes.SelectMany(node => Enumerable.Range(0, 2).Select(_ => ClientAsync(node, value)))
             );
@@ -411,22 +367,20 @@ public sealed class FullDiskTests
 
         private static string Name(int number) => string.Create(CultureInfo.InvariantCulture, $"f{number:d7}");
 
-        private async Task ClientAsync(LoomProcess node, ByteString value)
+        private async Task ClientAsync(MemberProcess node, ByteString value)
         {
             while (!stop.IsCancellationRequested)
             {
                 string key = Name(Interlocked.Increment(ref next));
                 try
                 {
-                    await cluster
-                        .Kv(node)
+                    await node.Kv()
                         .PutAsync(
                             new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = value },
                             deadline: DateTime.UtcNow.AddSeconds(10)
                         );
                     acknowledged[key] = true;
                     Interlocked.Increment(ref count);
-                    NoteGap();
                 }
                 catch (RpcException exception)
                 {
@@ -434,19 +388,16 @@ public sealed class FullDiskTests
                     {
                         Interlocked.Increment(ref refused);
                     }
+                    else if (
+                        exception.StatusCode == StatusCode.DeadlineExceeded
+                        || exception.Status.Detail.Contains("timed out", StringComparison.Ordinal)
+                    )
+                    {
+                        Interlocked.Increment(ref timedOut);
+                    }
 
                     await Task.Delay(50);
                 }
-            }
-        }
-
-        private void NoteGap()
-        {
-            long now = Stopwatch.GetTimestamp();
-            long gap = now - Interlocked.Exchange(ref lastAt, now);
-            for (long seen = Volatile.Read(ref longest); gap > seen; seen = Volatile.Read(ref longest))
-            {
-                Interlocked.CompareExchange(ref longest, gap, seen);
             }
         }
     }

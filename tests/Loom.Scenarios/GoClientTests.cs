@@ -47,8 +47,8 @@ public sealed class GoClientTests
     [Test]
     public async Task Go_s_recipes_and_kubernetes_calls_work_unchanged()
     {
-        using LoomCluster cluster = await LoomCluster.StartThreeAsync(Path.Combine(root, "data"));
-        await RequireAsync(15, string.Join(',', cluster.Nodes.Select(node => node.Endpoint)));
+        using ProcessCluster cluster = await Clusters.ThreeAsync(Path.Combine(root, "data"));
+        await RequireAsync(15, string.Join(',', cluster.Members.Select(node => node.ClientUrl)));
     }
 
     /// <summary>Members are added, moved, promoted and removed, with the responses and errors that etcd gives.</summary>

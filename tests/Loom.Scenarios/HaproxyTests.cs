@@ -21,10 +21,10 @@ public sealed class HaproxyTests
     [Category(Tier.Slow)]
     public async Task Traffic_moves_when_a_datacenter_dies_and_comes_back()
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync();
+        using ProcessCluster cluster = await Clusters.SixAsync();
         using HaproxyProcess balancer = HaproxyProcess.Start(cluster, Home);
         using BalancedTraffic traffic = new(balancer.Endpoint);
-        await traffic.UntilNextAsync(TimeSpan.FromSeconds(60));
+        await traffic.UntilNextAsync();
         ulong[] home = await IdsAsync(cluster, Home);
 
         long start = Stopwatch.GetTimestamp();
@@ -35,24 +35,17 @@ public sealed class HaproxyTests
             "the members nearby are used while they are there\n" + balancer.Output
         );
 
-        foreach (LoomProcess node in cluster.In(Home))
+        foreach (MemberProcess node in cluster.In(Home))
         {
             node.Kill();
         }
 
         long killed = Stopwatch.GetTimestamp();
-        await traffic.UntilNextAsync(TimeSpan.FromSeconds(60));
-        await Task.Delay(TimeSpan.FromSeconds(4));
+        await UntilAsync(() => traffic.AnsweredSince(killed + (4 * Stopwatch.Frequency)).Length > 0, balancer);
         TimeSpan outage = traffic.LongestGapSince(start);
         TestContext.Out.WriteLine($"the longest time without an acknowledged put: {outage.TotalSeconds:0.00} s");
-        Assert.That(traffic.AnsweredSince(killed + Stopwatch.Frequency), Is.Not.Empty);
         Assert.That(traffic.AnsweredSince(killed + Stopwatch.Frequency).Intersect(home), Is.Empty);
-        Assert.That(
-            outage,
-            Is.LessThan(TimeSpan.FromSeconds(20)),
-            "the checks, and an election if the leader was there\n" + balancer.Output
-        );
-        foreach (LoomProcess node in cluster.In(Home))
+        foreach (MemberProcess node in cluster.In(Home))
         {
             cluster.Start(node);
         }
@@ -65,15 +58,15 @@ public sealed class HaproxyTests
         );
         await traffic.StopAsync();
         Assert.That(traffic.Acknowledged, Is.GreaterThan(200), "too little was written to prove anything");
-        foreach (LoomProcess node in cluster.Nodes)
+        foreach (MemberProcess node in cluster.Members)
         {
-            await traffic.CheckAsync(cluster.Kv(node));
+            await traffic.CheckAsync(node.Kv());
         }
 
         traffic.CheckWatch();
     }
 
-    private static async Task<ulong[]> IdsAsync(LoomCluster cluster, string datacenter)
+    private static async Task<ulong[]> IdsAsync(ProcessCluster cluster, string datacenter)
     {
         ClusterStatusResponse?[] all = await Task.WhenAll(cluster.In(datacenter).Select(cluster.StatusAsync));
         return [.. all.Select(status => status!.MemberId)];

@@ -18,9 +18,6 @@ namespace Loom.Scenarios;
 [Category(Tier.Slow)]
 public sealed class LostDirectoryTests
 {
-    /// <summary>It takes some seconds where six members have the machine for themselves.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
-
     [Test]
     public Task A_voter_whose_directory_is_deleted_is_whole_by_itself() =>
         RunAsync(11, FollowerAsync, (_, victim) => DeleteAsync(victim));
@@ -33,7 +30,7 @@ public sealed class LostDirectoryTests
     public Task A_standby_whose_directory_is_deleted_is_whole_by_itself() =>
         RunAsync(
             13,
-            cluster => Task.FromResult(cluster.Nodes.First(n => n.IsStandby)),
+            cluster => Task.FromResult(cluster.Members.First(n => n.IsStandby)),
             (_, victim) => DeleteAsync(victim)
         );
 
@@ -84,26 +81,21 @@ public sealed class LostDirectoryTests
 
     private static async Task RunAsync(
         int seed,
-        Func<LoomCluster, Task<LoomProcess>> choose,
-        Func<LoomCluster, LoomProcess, Task> lose
+        Func<ProcessCluster, Task<MemberProcess>> choose,
+        Func<ProcessCluster, MemberProcess, Task> lose
     )
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync();
+        using ProcessCluster cluster = await Clusters.SixAsync();
         using ScenarioWorkload workload = new(cluster, seed);
         workload.Start();
         await Task.Delay(TimeSpan.FromSeconds(1.5));
-        LoomProcess victim = await choose(cluster);
+        MemberProcess victim = await choose(cluster);
         ulong old = (await cluster.StatusAsync(victim))!.MemberId;
         await lose(cluster, victim);
         bool emptied = !Directory.Exists(victim.DataDirectory);
         Stopwatch watch = Stopwatch.StartNew();
         cluster.Start(victim);
-        while (!await IsWholeAsync(cluster, victim, old))
-        {
-            Assert.That(watch.Elapsed, Is.LessThan(Limit), $"{victim.Name} is not whole\n{cluster.Outputs()}");
-            await Task.Delay(50);
-        }
-
+        await cluster.UntilAsync(() => IsWholeAsync(cluster, victim, old), $"{victim.Name} is not whole");
         TestContext.Out.WriteLine($"{victim.Name} whole {watch.Elapsed.TotalSeconds:F1} s after its start");
         Assert.That(
             Directory.Exists(victim.DataDirectory + ".damaged-1"),
@@ -123,37 +115,37 @@ public sealed class LostDirectoryTests
     /// <summary>
     /// Everybody's configuration holds it under a new id in its role, and it serves what the others have.
     /// </summary>
-    private static async Task<bool> IsWholeAsync(LoomCluster cluster, LoomProcess victim, ulong old)
+    private static async Task<bool> IsWholeAsync(ProcessCluster cluster, MemberProcess victim, ulong old)
     {
-        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Nodes.Select(cluster.StatusAsync));
-        ClusterStatusResponse? self = all[cluster.Nodes.TakeWhile(n => n != victim).Count()];
+        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
+        ClusterStatusResponse? self = all[cluster.Members.TakeWhile(n => n != victim).Count()];
         string role = victim.IsStandby ? "standby" : "voter";
         return self is { LeaderId: not 0, NoQuorum: false }
             && self.MemberId != old
             && self.AppliedIndex + 100 >= all.Max(s => s?.AppliedIndex ?? 0)
             && all.All(s =>
                 s is not null
-                && s.Members.Count == cluster.Nodes.Count
+                && s.Members.Count == cluster.Members.Count
                 && s.Members.Single(m => m.Name == victim.Name) is { } member
                 && member.Id == self.MemberId
                 && member.Role == role
             );
     }
 
-    private static async Task<LoomProcess> FollowerAsync(LoomCluster cluster)
+    private static async Task<MemberProcess> FollowerAsync(ProcessCluster cluster)
     {
-        LoomProcess leader = await cluster.LeaderAsync();
-        return cluster.Nodes.First(n => !n.IsStandby && n != leader);
+        MemberProcess leader = await cluster.LeaderAsync();
+        return cluster.Members.First(n => !n.IsStandby && n != leader);
     }
 
-    private static Task DeleteAsync(LoomProcess victim)
+    private static Task DeleteAsync(MemberProcess victim)
     {
         victim.Kill();
         Directory.Delete(victim.DataDirectory, recursive: true);
         return Task.CompletedTask;
     }
 
-    private static void Restore(LoomProcess victim)
+    private static void Restore(MemberProcess victim)
     {
         victim.Kill();
         Directory.Delete(victim.DataDirectory, recursive: true);

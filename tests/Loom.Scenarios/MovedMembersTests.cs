@@ -36,7 +36,7 @@ public sealed class MovedMembersTests
     [Test]
     public Task One_member_moves() => RunAsync(21, async cluster =>
         {
-            LoomProcess member = cluster.Nodes[0];
+            MemberProcess member = cluster.Members[0];
             await member.TerminateAsync();
             member.PeerUrl = Url("http", FreePorts.Take());
             cluster.Start(member);
@@ -45,13 +45,13 @@ public sealed class MovedMembersTests
     [Test]
     public Task All_members_move_at_once() => RunAsync(22, async cluster =>
         {
-            await Task.WhenAll(cluster.Nodes.Select(member => member.TerminateAsync()));
-            foreach ((LoomProcess member, int port) in cluster.Nodes.Zip(FreePorts.Take(3)))
+            await Task.WhenAll(cluster.Members.Select(member => member.TerminateAsync()));
+            foreach ((MemberProcess member, int port) in cluster.Members.Zip(FreePorts.Take(3)))
             {
                 member.PeerUrl = Url("http", port);
             }
 
-            foreach (LoomProcess member in cluster.Nodes)
+            foreach (MemberProcess member in cluster.Members)
             {
                 cluster.Start(member);
             }
@@ -61,13 +61,13 @@ public sealed class MovedMembersTests
     [Test]
     public Task Members_go_from_http_to_https_one_after_the_other() => RunAsync(23, async cluster =>
         {
-            foreach (LoomProcess member in cluster.Nodes)
+            foreach (MemberProcess member in cluster.Members)
             {
                 member.Options = ["--peer-auto-tls"];
                 await RestartAsync(cluster, member);
             }
 
-            foreach (LoomProcess member in cluster.Nodes)
+            foreach (MemberProcess member in cluster.Members)
             {
                 member.PeerUrl = member.PeerUrl.Replace("http:", "https:", StringComparison.Ordinal);
                 await RestartAsync(cluster, member);
@@ -77,7 +77,7 @@ public sealed class MovedMembersTests
     private static string Url(string scheme, int port) =>
         string.Create(CultureInfo.InvariantCulture, $"{scheme}://127.0.0.1:{port}");
 
-    private static async Task RestartAsync(LoomCluster cluster, LoomProcess member)
+    private static async Task RestartAsync(ProcessCluster cluster, MemberProcess member)
     {
         await member.TerminateAsync();
         cluster.Start(member);
@@ -85,32 +85,26 @@ public sealed class MovedMembersTests
     }
 
     /// <summary>All members serve, and show for each the address that it was started with.</summary>
-    private static async Task WaitUntilShownAsync(LoomCluster cluster)
+    private static async Task WaitUntilShownAsync(ProcessCluster cluster)
     {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!await IsShownAsync(cluster))
-        {
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), "the addresses are not shown\n" + cluster.Outputs());
-            await Task.Delay(50);
-        }
-
+        await cluster.UntilAsync(() => IsShownAsync(cluster));
         await cluster.WaitUntilServingAsync();
     }
 
-    private static async Task<bool> IsShownAsync(LoomCluster cluster)
+    private static async Task<bool> IsShownAsync(ProcessCluster cluster)
     {
-        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Nodes.Select(cluster.StatusAsync));
+        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
         return all.All(status =>
             status is not null
-            && cluster.Nodes.All(node =>
+            && cluster.Members.All(node =>
                 status.Members.Single(member => member.Name == node.Name).PeerUrls.SequenceEqual([node.PeerUrl])
             )
         );
     }
 
-    private async Task RunAsync(int seed, Func<LoomCluster, Task> move)
+    private async Task RunAsync(int seed, Func<ProcessCluster, Task> move)
     {
-        using LoomCluster cluster = await LoomCluster.StartThreeAsync(root);
+        using ProcessCluster cluster = await Clusters.ThreeAsync(root);
         using ScenarioWorkload workload = new(cluster, seed);
         workload.Start();
         await Task.Delay(TimeSpan.FromSeconds(1));

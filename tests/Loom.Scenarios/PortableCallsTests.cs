@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
@@ -35,22 +34,19 @@ public sealed class PortableCallsTests
     [Test]
     public async Task Three_members_keep_every_write_through_kills_and_restarts([Values] bool withTls)
     {
-        using LoomCluster cluster = await StartAsync(withTls);
-        await WriteAsync(cluster, cluster.Nodes[0]);
+        using ProcessCluster cluster = await StartAsync(withTls);
+        await WriteAsync(cluster, cluster.Members[0]);
 
-        LoomProcess leader = await cluster.LeaderAsync();
+        MemberProcess leader = await cluster.LeaderAsync();
         leader.Kill();
-        await WriteAsync(cluster, cluster.Nodes.First(node => node != leader));
+        await WriteAsync(cluster, cluster.Members.First(node => node != leader));
         cluster.Start(leader);
         await WriteAsync(cluster, leader);
 
         // One ends in order, with a checkpoint. The others are killed.
         Assert.That(await leader.TerminateAsync(), Is.Zero, cluster.Outputs());
-        foreach (LoomProcess node in cluster.Nodes)
-        {
-            node.Kill();
-        }
-        foreach (LoomProcess node in cluster.Nodes)
+        cluster.KillAll();
+        foreach (MemberProcess node in cluster.Members)
         {
             cluster.Start(node);
         }
@@ -62,16 +58,15 @@ public sealed class PortableCallsTests
     [Test]
     public async Task A_directory_is_locked_and_a_damaged_one_is_put_aside()
     {
-        using LoomCluster cluster = await StartAsync(withTls: false);
-        await WriteAsync(cluster, cluster.Nodes[0]);
-        LoomProcess victim = cluster.Nodes[2];
-        int[] ports = FreePorts.Take(2);
-        using (LoomProcess second = new(victim.Name, victim.Datacenter, false, ports[0], ports[1], root))
+        using ProcessCluster cluster = await StartAsync(withTls: false);
+        await WriteAsync(cluster, cluster.Members[0]);
+        MemberProcess victim = cluster.Members[2];
+        using (MemberProcess second = new(root, $"{victim.Name}@{victim.Datacenter}"))
         {
             (second.Environment, second.PeerUrl) = (Portable, victim.PeerUrl);
             cluster.Start(second);
-            await UntilAsync(cluster, () => Task.FromResult(second.Output().Contains("already in use")));
-            Assert.That(second.Output().Split(Warning), Has.Length.EqualTo(2), "one line at the start");
+            await second.WaitUntilSaysAsync("already in use");
+            Assert.That(second.Tail().Split(Warning), Has.Length.EqualTo(2), "one line at the start");
         }
 
         victim.Kill();
@@ -82,13 +77,14 @@ public sealed class PortableCallsTests
         await CheckAsync(cluster);
 
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
-        string metrics = await http.GetStringAsync(new Uri(victim.Endpoint + "/metrics"));
+        string metrics = await http.GetStringAsync(new Uri(victim.ClientUrl + "/metrics"));
         Assert.That(metrics, Does.Contain("process_threads").And.Not.Contain("process_open_fds"), "/proc is not read");
     }
 
-    private Task<LoomCluster> StartAsync(bool withTls)
+    private Task<ProcessCluster> StartAsync(bool withTls)
     {
-        return LoomCluster.StartThreeAsync(root, node =>
+        ProcessCluster cluster = Clusters.NewThree(root);
+        foreach (MemberProcess node in cluster.Members)
         {
             node.Environment = Portable;
             if (withTls)
@@ -96,57 +92,53 @@ public sealed class PortableCallsTests
                 node.PeerUrl = node.PeerUrl.Replace("http:", "https:", StringComparison.Ordinal);
                 node.Options = ["--peer-auto-tls"];
             }
-        });
+        }
+
+        return cluster.ServeAsync();
     }
 
     /// <summary>Each put has a key of its own, so it may be repeated.</summary>
-    private async Task WriteAsync(LoomCluster cluster, LoomProcess through)
+    private async Task WriteAsync(ProcessCluster cluster, MemberProcess through)
     {
         for (int end = written + 40; written < end; written++)
         {
             PutRequest put = new() { Key = ByteString.CopyFromUtf8($"k{written:d4}"), Value = ValueOf(written) };
             await UntilAsync(cluster, async () =>
-                await cluster.Kv(through).PutAsync(put, deadline: DateTime.UtcNow.AddSeconds(10)) is not null
+                await through.Kv().PutAsync(put, deadline: DateTime.UtcNow.AddSeconds(10)) is not null
             );
         }
     }
 
-    private async Task CheckAsync(LoomCluster cluster)
+    private async Task CheckAsync(ProcessCluster cluster)
     {
         RangeRequest all = new() { Key = ByteString.CopyFromUtf8("k"), RangeEnd = ByteString.CopyFromUtf8("l") };
-        foreach (LoomProcess node in cluster.Nodes)
+        foreach (MemberProcess node in cluster.Members)
         {
             RangeResponse? found = null;
             await UntilAsync(cluster, async () =>
-                (found = await cluster.Kv(node).RangeAsync(all, deadline: DateTime.UtcNow.AddSeconds(30))) is not null
+                (found = await node.Kv().RangeAsync(all, deadline: DateTime.UtcNow.AddSeconds(30))) is not null
             );
             Assert.That(
                 found!.Kvs.Select(pair => pair.Value).SequenceEqual(Enumerable.Range(0, written).Select(ValueOf)),
                 $"{node.Name} holds {found.Count} of {written}"
             );
-            Assert.That(node.Output(), Does.Not.Contain("which this system does not offer"));
+            Assert.That(node.Tail(), Does.Not.Contain("which this system does not offer"));
         }
     }
 
     private static ByteString ValueOf(int number) => ByteString.CopyFrom([.. Enumerable.Repeat((byte)number, 30_000)]);
 
-    private static async Task UntilAsync(LoomCluster cluster, Func<Task<bool>> holds)
-    {
-        for (Stopwatch watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromMinutes(3); await Task.Delay(50))
+    private static Task UntilAsync(ProcessCluster cluster, Func<Task<bool>> holds) =>
+        cluster.UntilAsync(async () =>
         {
             try
             {
-                if (await holds())
-                {
-                    return;
-                }
+                return await holds();
             }
             catch (RpcException)
             {
                 // The member starts, or the cluster elects.
+                return false;
             }
-        }
-
-        Assert.Fail(cluster.Outputs());
-    }
+        });
 }

@@ -18,27 +18,27 @@ public sealed class QuorumSpreadTests
     [Test]
     public async Task After_the_autopilot_has_acted_any_datacenter_may_be_lost()
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync("--autopilot-failover-delay", "4s");
-        (LoomProcess east, LoomProcess west) = (cluster.In("east").First(), cluster.In("west").First());
-        await WaitAsync(cluster, async () => (await cluster.StatusAsync(east))?.FeatureLevel > 5);
+        using ProcessCluster cluster = await Clusters.SixAsync("--autopilot-failover-delay", "4s");
+        (MemberProcess east, MemberProcess west) = (cluster.In("east").First(), cluster.In("west").First());
+        await cluster.UntilAsync(async () => (await cluster.StatusAsync(east))?.FeatureLevel > 5);
         Each(cluster, "south", node => node.Kill());
-        await WaitAsync(cluster, async () => (await VotersAsync(cluster, east)).Any(name => name.EndsWith('2')));
-        Each(cluster, "south", cluster.Start);
+        await cluster.UntilAsync(async () => (await VotersAsync(cluster, east)).Any(name => name.EndsWith('2')));
+        Each(cluster, "south", node => cluster.Start(node));
         await cluster.WaitUntilServingAsync();
 
         foreach (string alone in (string[])["east", "west"])
         {
-            LoomProcess[] others = [.. cluster.Nodes.Except(cluster.In(alone))];
+            MemberProcess[] others = [.. cluster.Members.Except(cluster.In(alone))];
             Array.ForEach(others, node => node.Pause());
-            bool isAcknowledged = await PutAsync(cluster, cluster.In(alone).First(), "alone");
+            bool isAcknowledged = await PutAsync(cluster.In(alone).First(), "alone");
             Array.ForEach(others, node => node.Resume());
             Assert.That(isAcknowledged, Is.False, $"{alone} has acknowledged a write alone");
-            await WaitAsync(cluster, () => PutAsync(cluster, east, "before the loss"));
+            await cluster.UntilAsync(() => PutAsync(east, "before the loss"));
         }
 
         Each(cluster, "east", node => node.Kill());
-        await WaitAsync(cluster, () => PutAsync(cluster, west, "after the loss"));
-        RangeResponse found = await cluster.Kv(west).RangeAsync(new RangeRequest { Key = Bytes("before the loss") });
+        await cluster.UntilAsync(() => PutAsync(west, "after the loss"));
+        RangeResponse found = await west.Kv().RangeAsync(new RangeRequest { Key = Bytes("before the loss") });
         Assert.That(found.Count, Is.EqualTo(1));
     }
 
@@ -46,11 +46,11 @@ public sealed class QuorumSpreadTests
     [Test]
     public async Task A_call_of_etcd_s_API_cannot_give_one_datacenter_a_majority()
     {
-        using LoomCluster cluster = await LoomCluster.StartAsync();
-        LoomProcess east = cluster.In("east").First();
-        Cluster.ClusterClient members = cluster.Members(east);
+        using ProcessCluster cluster = await Clusters.SixAsync();
+        MemberProcess east = cluster.In("east").First();
+        Cluster.ClusterClient members = east.Cluster();
         Dictionary<string, ulong> ids = (await cluster.StatusAsync(east))!.Members.ToDictionary(m => m.Name, m => m.Id);
-        await WaitAsync(cluster, () => SucceedsAsync(members.MemberPromoteAsync(new() { ID = ids["east2"] })));
+        await cluster.UntilAsync(() => SucceedsAsync(members.MemberPromoteAsync(new() { ID = ids["east2"] })));
 
         RpcException? refusal = await Assert.ThrowsAsync<RpcException>(async () =>
             await members.MemberRemoveAsync(new() { ID = ids["west1"] })
@@ -59,16 +59,14 @@ public sealed class QuorumSpreadTests
         Assert.That(await VotersAsync(cluster, east), Is.EquivalentTo(["east1", "east2", "west1", "south1"]));
     }
 
-    private static void Each(LoomCluster cluster, string datacenter, Action<LoomProcess> act) =>
+    private static void Each(ProcessCluster cluster, string datacenter, Action<MemberProcess> act) =>
         cluster.In(datacenter).ToList().ForEach(act);
 
-    private static async Task<string[]> VotersAsync(LoomCluster cluster, LoomProcess asked) =>
+    private static async Task<string[]> VotersAsync(ProcessCluster cluster, MemberProcess asked) =>
         [.. (await cluster.StatusAsync(asked))?.Members.Where(m => m.Role == "voter").Select(m => m.Name) ?? []];
 
-    private static Task<bool> PutAsync(LoomCluster cluster, LoomProcess node, string key) =>
-        SucceedsAsync(
-            cluster.Kv(node).PutAsync(new PutRequest { Key = Bytes(key) }, deadline: DateTime.UtcNow.AddSeconds(3))
-        );
+    private static Task<bool> PutAsync(MemberProcess node, string key) =>
+        SucceedsAsync(node.Kv().PutAsync(new PutRequest { Key = Bytes(key) }, deadline: DateTime.UtcNow.AddSeconds(3)));
 
     private static async Task<bool> SucceedsAsync<T>(AsyncUnaryCall<T> call)
     {
@@ -80,16 +78,6 @@ public sealed class QuorumSpreadTests
         catch (RpcException)
         {
             return false;
-        }
-    }
-
-    private static async Task WaitAsync(LoomCluster cluster, Func<Task<bool>> condition)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (!await condition())
-        {
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), cluster.Outputs);
-            await Task.Delay(100);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
@@ -6,7 +5,6 @@ using Loom.Scenarios.Processes;
 using Loom.Store;
 using Loom.TestSupport;
 using NUnit.Framework;
-using LoomCluster = Loom.Scenarios.Processes.LoomCluster;
 
 namespace Loom.Scenarios;
 
@@ -44,18 +42,18 @@ public sealed class ScheduledBackupTests
     {
         long revision;
         uint hash;
-        using (LoomCluster old = await LoomCluster.StartThreeAsync(root, null, [.. Flags, "--backup-keep", "2"]))
+        using (ProcessCluster old = await Clusters.NewThree(root, [.. Flags, "--backup-keep", "2"]).ServeAsync())
         {
             revision = await FillAsync(old, megabytes: 2);
-            hash = HashOf(old, old.Nodes[0], revision);
+            hash = HashOf(old.Members[0], revision);
             await UntilAsync(old, () =>
-                old.Nodes.All(node => Files($"loom-{node.Name}-*-r{revision}.backup").Length >= 2)
+                old.Members.All(node => Files($"loom-{node.Name}-*-r{revision}.backup").Length >= 2)
             );
 
             // The last member has no quorum. Its first failure comes after any backup that had begun before.
-            old.Nodes[0].Kill();
-            old.Nodes[1].Kill();
-            LoomProcess alone = old.Nodes[2];
+            old.Members[0].Kill();
+            old.Members[1].Kill();
+            MemberProcess alone = old.Members[2];
             await AfterAFailureAsync(old, alone);
             await AfterAFailureAsync(old, alone);
             string[] before = Files("*");
@@ -70,26 +68,20 @@ public sealed class ScheduledBackupTests
 
         string backup = LoomBackup.List(Folder).Last(file => file.Member == "south").Path;
         await RunAsync("backup", "test", backup, "--backup-key-file", KeyFile);
-        List<LoomProcess> members = [];
-        using LoomCluster restored = await LoomCluster.StartThreeAsync(Path.Combine(root, "new"), node =>
-        {
-            // No member starts before all three are prepared, and a restore needs the addresses of all.
-            members.Add(node);
-            if (members.Count == 3)
-            {
-                Task.WaitAll(members.Select(member => RestoreAsync(backup, member, members)));
-            }
-        });
-        Assert.That(restored.Nodes.Select(node => HashOf(restored, node, revision)), Has.All.EqualTo(hash));
+        using ProcessCluster restored = Clusters.NewThree(Path.Combine(root, "new"));
+        string[] restore = ["restore", backup, $"--backup-key-file={KeyFile}", "--bump-revision=0"];
+        await Task.WhenAll(restored.Members.Select(member => RunAsync([.. restore, .. restored.FlagsOf(member)])));
+        await restored.ServeAsync();
+        Assert.That(restored.Members.Select(node => HashOf(node, revision)), Has.All.EqualTo(hash));
         Assert.That(await FillAsync(restored, megabytes: 1), Is.GreaterThan(revision));
-        Assert.That(await MetricAsync(restored.Nodes[0], Failures), Is.Null, "these members schedule no backups");
+        Assert.That(await MetricAsync(restored.Members[0], Failures), Is.Null, "these members schedule no backups");
     }
 
     [Test]
     public async Task A_kill_in_the_middle_of_a_backup_leaves_no_plaintext_and_no_broken_backup()
     {
-        using LoomCluster cluster = await LoomCluster.StartOneAsync([.. Flags, "--backup-keep", "2"]);
-        LoomProcess node = cluster.Nodes[0];
+        using ProcessCluster cluster = await Clusters.OneAsync([.. Flags, "--backup-keep", "2"]);
+        MemberProcess node = cluster.Members[0];
         long revision = await FillAsync(cluster, megabytes: 24);
         await UntilAsync(cluster, () => Files($"*-r{revision}.backup").Length > 0);
 
@@ -128,14 +120,14 @@ public sealed class ScheduledBackupTests
     public async Task A_full_disk_of_the_backups_harms_neither_the_member_nor_the_older_backups()
     {
         using SmallDisk disk = SmallDisk.Mount(Folder, 48);
-        using LoomCluster cluster = await LoomCluster.StartOneAsync([
+        using ProcessCluster cluster = await Clusters.OneAsync([
             .. Flags,
             "--backup-keep",
             "1",
             "--min-free-disk-bytes",
             "0",
         ]);
-        LoomProcess node = cluster.Nodes[0];
+        MemberProcess node = cluster.Members[0];
         await UntilAsync(cluster, () => Files("*.backup").Length > 0);
 
         // A backup that ran meanwhile may have freed some blocks, but fewer than the larger state needs.
@@ -145,7 +137,7 @@ public sealed class ScheduledBackupTests
         string[] before = Files("*.backup");
         await AfterAFailureAsync(cluster, node);
 
-        Assert.That(node.Output(), Does.Contain("No space left"));
+        Assert.That(node.Tail(), Does.Contain("No space left"));
         Assert.That(Files("*.backup"), Is.EqualTo(before).And.Length.EqualTo(1));
         Assert.That(
             LoomBackup.TestRestore(before[0], LoomBackupKeys.Load(KeyFile)).Revision.Number,
@@ -159,11 +151,11 @@ public sealed class ScheduledBackupTests
 
     private static double TimeOf(LoomBackupFile file) => file.Time.ToUnixTimeSeconds();
 
-    private static uint HashOf(LoomCluster cluster, LoomProcess node, long revision) =>
-        cluster.Maintenance(node).HashKV(new HashKVRequest { Revision = revision }).Hash;
+    private static uint HashOf(MemberProcess node, long revision) =>
+        node.Maintenance().HashKV(new HashKVRequest { Revision = revision }).Hash;
 
     /// <summary>Returns the revision of the last put. A put that meets an election is repeated.</summary>
-    private static async Task<long> FillAsync(LoomCluster cluster, int megabytes)
+    private static async Task<long> FillAsync(ProcessCluster cluster, int megabytes)
     {
         ByteString value = ByteString.CopyFromUtf8(string.Concat(Enumerable.Repeat(Secret.ToStringUtf8(), 34_000)));
         long revision = 0;
@@ -172,7 +164,7 @@ public sealed class ScheduledBackupTests
             try
             {
                 PutRequest put = new() { Key = ByteString.CopyFromUtf8($"key-{done}"), Value = value };
-                revision = (await cluster.Kv(cluster.Nodes[0]).PutAsync(put)).Header.Revision;
+                revision = (await cluster.Members[0].Kv().PutAsync(put)).Header.Revision;
                 done++;
             }
             catch (Grpc.Core.RpcException) when (++failed < 20)
@@ -185,56 +177,28 @@ public sealed class ScheduledBackupTests
         return revision;
     }
 
-    private static async Task<double?> MetricAsync(LoomProcess node, string name) =>
-        (await Http.GetStringAsync(new Uri(node.Endpoint + "/metrics")))
+    private static async Task<double?> MetricAsync(MemberProcess node, string name) =>
+        (await Http.GetStringAsync(new Uri(node.ClientUrl + "/metrics")))
             .Split('\n')
             .Where(line => line.StartsWith(name + " ", StringComparison.Ordinal))
             .Select(line => (double?)double.Parse(line[name.Length..], CultureInfo.InvariantCulture))
             .SingleOrDefault();
 
-    private static async Task AfterAFailureAsync(LoomCluster cluster, LoomProcess node)
+    private static async Task AfterAFailureAsync(ProcessCluster cluster, MemberProcess node)
     {
         double? before = await MetricAsync(node, Failures);
-        await UntilAsync(cluster, async () => await MetricAsync(node, Failures) > before, pause: 100);
+        await cluster.UntilAsync(async () => await MetricAsync(node, Failures) > before);
     }
 
-    private static Task UntilAsync(LoomCluster cluster, Func<bool> condition) =>
-        UntilAsync(cluster, () => Task.FromResult(condition()), pause: 5);
-
-    private static async Task UntilAsync(LoomCluster cluster, Func<Task<bool>> condition, int pause)
-    {
-        Stopwatch waited = Stopwatch.StartNew();
-        while (!await condition())
-        {
-            Assert.That(waited.Elapsed, Is.LessThan(TimeSpan.FromMinutes(3)), cluster.Outputs);
-            await Task.Delay(pause);
-        }
-    }
+    private static Task UntilAsync(ProcessCluster cluster, Func<bool> condition) =>
+        Wait.UntilAsync(condition, cluster.Outputs);
 
     private static async Task RunAsync(params string[] arguments)
     {
-        string[] command = NodeProgram.Command(NodeProgram.Today, arguments);
         using WatchedProcess process = new();
-        process.Start(command[0], command[1..]);
-        for (int tries = 0; process.IsRunning && tries < 6_000; tries++)
-        {
-            await Task.Delay(30).ConfigureAwait(false);
-        }
-
-        Assert.That(process.ExitCode, Is.Zero, () => process.Tail(20));
+        process.Start(NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, arguments)));
+        Assert.That(await process.WaitForExitAsync(), Is.Zero, () => process.Tail(20));
     }
-
-    private Task RestoreAsync(string backup, LoomProcess member, List<LoomProcess> all) =>
-        RunAsync(
-            "restore",
-            backup,
-            $"--backup-key-file={KeyFile}",
-            "--bump-revision=0",
-            $"--name={member.Name}",
-            $"--data-dir={member.DataDirectory}",
-            $"--initial-cluster={string.Join(',', all.Select(node => node.ClusterEntry))}",
-            "--initial-cluster-token=scenarios"
-        );
 
     private string[] Files(string pattern) =>
         Directory.Exists(Folder) ? [.. Directory.GetFiles(Folder, pattern).Order(StringComparer.Ordinal)] : [];

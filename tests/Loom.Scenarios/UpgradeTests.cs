@@ -47,18 +47,20 @@ public sealed class UpgradeTests
     public async Task Members_are_upgraded_one_by_one_and_back_without_a_failed_write(string commit)
     {
         using PreviousVersion before = new(commit);
-        using LoomCluster cluster = await LoomCluster.StartThreeAsync(root, before.Program, Options);
+        using ProcessCluster cluster = Clusters.NewThree(root, Options);
+        cluster.Members.ToList().ForEach(member => member.Program = before.Program);
+        await cluster.ServeAsync();
         UserTraffic user = await UserTraffic.StartAsync(cluster);
 
-        await ReplaceAsync(cluster, user, cluster.Nodes[0], NodeProgram.Today);
-        await ReplaceAsync(cluster, user, cluster.Nodes[1], NodeProgram.Today);
-        Assert.That((await cluster.StatusAsync(cluster.Nodes[0]))!.FeatureLevel, Is.EqualTo(OldLevel));
+        await ReplaceAsync(cluster, user, cluster.Members[0], NodeProgram.Today);
+        await ReplaceAsync(cluster, user, cluster.Members[1], NodeProgram.Today);
+        Assert.That((await cluster.StatusAsync(cluster.Members[0]))!.FeatureLevel, Is.EqualTo(OldLevel));
         await RequireOldMemberNamedAsync(cluster);
         await RequireNothingNewInLogAsync(cluster, user);
-        await ReplaceAsync(cluster, user, cluster.Nodes[0], before.Program);
-        await ReplaceAsync(cluster, user, cluster.Nodes[1], before.Program);
+        await ReplaceAsync(cluster, user, cluster.Members[0], before.Program);
+        await ReplaceAsync(cluster, user, cluster.Members[1], before.Program);
 
-        foreach (LoomProcess member in cluster.Nodes)
+        foreach (MemberProcess member in cluster.Members)
         {
             await ReplaceAsync(cluster, user, member, NodeProgram.Today);
         }
@@ -72,33 +74,33 @@ public sealed class UpgradeTests
     }
 
     /// <summary>The member that is not upgraded gets no message that it does not know, whether it leads or not.</summary>
-    private static async Task RequireOldMemberNamedAsync(LoomCluster cluster)
+    private static async Task RequireOldMemberNamedAsync(ProcessCluster cluster)
     {
-        LoomProcess member = cluster.Nodes[0];
+        MemberProcess member = cluster.Members[0];
         MemberAddRequest add = new() { PeerURLs = { "http://127.0.0.1:1" } };
         Metadata root = await cluster.RootAsync(member);
         await RequireRefusedAsync(
-            async () => await cluster.Members(member).MemberAddAsync(add, root, DateTime.UtcNow.AddSeconds(60)),
-            $"{cluster.Nodes[2].Name} speaks version {OldLevel}"
+            async () => await member.Cluster().MemberAddAsync(add, root, DateTime.UtcNow.AddSeconds(60)),
+            $"{cluster.Members[2].Name} speaks version {OldLevel}"
         );
     }
 
     /// <summary>An older member stops at a command that it does not know.</summary>
-    private static async Task RequireNothingNewInLogAsync(LoomCluster cluster, UserTraffic user)
+    private static async Task RequireNothingNewInLogAsync(ProcessCluster cluster, UserTraffic user)
     {
-        await user.UseAsync(cluster.Nodes[1]);
+        await user.UseAsync(cluster.Members[1]);
         await user.WriteWithTokenOfAsync(2 * TokenTimeToLive);
         LeaseGrantRequest grant = new() { TTL = 600 };
         LeaseGrantResponse lease = await user.CallAsync(
-            (member, headers, deadline) => cluster.Leases(member).LeaseGrantAsync(grant, headers, deadline)
+            (member, headers, deadline) => member.Leases().LeaseGrantAsync(grant, headers, deadline)
         );
-        await user.CallAsync(Put(cluster, new PutRequest { Key = UserTraffic.Key("leased"), Lease = lease.ID }));
+        await user.CallAsync(Put(new PutRequest { Key = UserTraffic.Key("leased"), Lease = lease.ID }));
 
-        string why = $"{cluster.Nodes[2].Name} runs an older version";
+        string why = $"{cluster.Members[2].Name} runs an older version";
         ByteString large = ByteString.CopyFrom(new byte[3 << 20]);
         await RequireRefusedAsync(() => user.CallAsync(ManyPuts(cluster)), why);
         await RequireRefusedAsync(
-            () => user.CallAsync(Put(cluster, new PutRequest { Key = UserTraffic.Key("large"), Value = large })),
+            () => user.CallAsync(Put(new PutRequest { Key = UserTraffic.Key("large"), Value = large })),
             why
         );
         await cluster.WaitUntilServingAsync();
@@ -119,12 +121,10 @@ public sealed class UpgradeTests
         Assert.Fail($"a call succeeded that not all members understand: {why}");
     }
 
-    private static Func<LoomProcess, Metadata, DateTime, AsyncUnaryCall<PutResponse>> Put(
-        LoomCluster cluster,
-        PutRequest put
-    ) => (member, headers, deadline) => cluster.Kv(member).PutAsync(put, headers, deadline);
+    private static Func<MemberProcess, Metadata, DateTime, AsyncUnaryCall<PutResponse>> Put(PutRequest put) =>
+        (member, headers, deadline) => member.Kv().PutAsync(put, headers, deadline);
 
-    private static Func<LoomProcess, Metadata, DateTime, AsyncUnaryCall<TxnResponse>> ManyPuts(LoomCluster cluster)
+    private static Func<MemberProcess, Metadata, DateTime, AsyncUnaryCall<TxnResponse>> ManyPuts(ProcessCluster cluster)
     {
         TxnRequest puts = new();
         for (int i = 0; i <= OldOperations; i++)
@@ -132,21 +132,14 @@ public sealed class UpgradeTests
             puts.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = UserTraffic.Key($"many{i}") } });
         }
 
-        return (member, headers, deadline) => cluster.Kv(member).TxnAsync(puts, headers, deadline);
+        return (member, headers, deadline) => member.Kv().TxnAsync(puts, headers, deadline);
     }
 
-    private static async Task RequireRisenAsync(LoomCluster cluster)
-    {
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while ((await cluster.StatusAsync(cluster.Nodes[0]))?.FeatureLevel is not > OldLevel)
-        {
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), "the feature level does not rise\n" + cluster.Outputs());
-            await Task.Delay(50);
-        }
-    }
+    private static Task RequireRisenAsync(ProcessCluster cluster) =>
+        cluster.UntilAsync(async () => (await cluster.StatusAsync(cluster.Members[0]))?.FeatureLevel > OldLevel);
 
     /// <summary>All that was written is on all members, and whatever version decided it, it decided the same.</summary>
-    private static async Task RequireSameStateAsync(LoomCluster cluster, UserTraffic user)
+    private static async Task RequireSameStateAsync(ProcessCluster cluster, UserTraffic user)
     {
         RangeRequest count = new()
         {
@@ -156,31 +149,30 @@ public sealed class UpgradeTests
         };
         // Root logs in again where its token has ended meanwhile.
         await cluster.WaitUntilServingAsync();
-        foreach (LoomProcess member in cluster.Nodes)
+        foreach (MemberProcess member in cluster.Members)
         {
-            RangeResponse all = await cluster.Kv(member).RangeAsync(count, await cluster.RootAsync(member));
+            RangeResponse all = await member.Kv().RangeAsync(count, await cluster.RootAsync(member));
             Assert.That(all.Count, Is.EqualTo(user.Written), member.Name);
         }
 
-        DateTime until = DateTime.UtcNow.AddSeconds(60);
-        while (true)
-        {
-            ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Nodes.Select(cluster.StatusAsync));
-            if (all.All(status => status is not null && status.AppliedIndex == all[0]?.AppliedIndex))
-            {
-                Assert.That(all.Select(status => status!.ApplyHash).Distinct().Count(), Is.EqualTo(1));
-                return;
-            }
-
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), "the members do not come to rest\n" + cluster.Outputs());
-        }
+        ClusterStatusResponse?[] atRest = await Wait.UntilAsync(
+            () => Task.WhenAll(cluster.Members.Select(cluster.StatusAsync)),
+            all => all.All(status => status is not null && status.AppliedIndex == all[0]?.AppliedIndex),
+            _ => "the members do not come to rest\n" + cluster.Outputs()
+        );
+        Assert.That(atRest.Select(status => status!.ApplyHash).Distinct().Count(), Is.EqualTo(1));
     }
 
     /// <summary>The client writes through another member meanwhile, as one that knows several does.</summary>
-    private static async Task ReplaceAsync(LoomCluster cluster, UserTraffic user, LoomProcess member, string program)
+    private static async Task ReplaceAsync(
+        ProcessCluster cluster,
+        UserTraffic user,
+        MemberProcess member,
+        string program
+    )
     {
-        await user.UseAsync(cluster.Nodes.First(other => other != member));
-        Assert.That(await member.TerminateAsync(), Is.Zero, member.Output());
+        await user.UseAsync(cluster.Members.First(other => other != member));
+        Assert.That(await member.TerminateAsync(), Is.Zero, member.Tail());
         member.Program = program;
         member.Options =
             program == NodeProgram.Today

@@ -137,13 +137,7 @@ internal sealed class EmbeddingSampleTests
             using IHost host = builder.Build();
             await host.StartAsync(ct);
             ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
-            DateTime until = DateTime.UtcNow.AddSeconds(60);
-            while (store.Get("jobs/cleanup/last"u8.ToArray()) is null && DateTime.UtcNow < until)
-            {
-                await Task.Delay(10, ct);
-            }
-
-            Assert.That(store.Get("jobs/cleanup/last"u8.ToArray()), Is.Not.Null);
+            await Wait.UntilAsync(() => store.Get("jobs/cleanup/last"u8.ToArray()) is not null);
 
             // sample: health
             HealthReport ready = await host

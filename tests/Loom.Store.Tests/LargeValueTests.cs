@@ -58,11 +58,10 @@ internal sealed class LargeValueTests
         // What is needed of the old record files is moved, pieces too, and the rest is given back.
         await stores[1].Maintenance.CompactAsync(at, physical: true);
         at = await stores[0].PutAsync(Hot, Value(10));
-        for (long until = Environment.TickCount64 + 60_000; stores[1].Status.SizeBytes > 70 << 20; await Task.Delay(50))
-        {
-            Assert.That(Environment.TickCount64, Is.LessThan(until), "the space of nine old values does not come back");
-        }
-
+        await Wait.UntilAsync(
+            () => stores[1].Status.SizeBytes <= 70 << 20,
+            "the space of nine old values does not come back"
+        );
         await RequireAsync(stores, at);
         string backup = Path.Combine(root, "backup");
         await using (Stream stream = await stores[2].Maintenance.OpenBackupAsync())

@@ -1,4 +1,5 @@
 using Loom.Raft.Platform;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -39,10 +40,8 @@ public sealed class FullDiskTests
             Is.GreaterThan(15).And.LessThan(Writes),
             "what the reserve holds was acknowledged, and nothing else"
         );
-        long freed = Environment.TickCount64;
         disk.Full = false;
-        await Task.WhenAll(calls);
-        Assert.That(Environment.TickCount64 - freed, Is.LessThan(30_000));
+        await Task.WhenAll(calls).WaitAsync(Wait.Timeout);
         await node.WaitAsync(status => status.LogPause is null, RealCluster.Soon());
     }
 
@@ -70,9 +69,7 @@ public sealed class FullDiskTests
                 .. Enumerable.Range(0, Writes).Select(_ => node.ProposeAsync(Large).AsTask()),
             ];
             await node.WaitAsync(status => status.LogPause is not null, RealCluster.Soon());
-            long began = Environment.TickCount64;
-            await node.DisposeAsync();
-            Assert.That(Environment.TickCount64 - began, Is.LessThan(30_000));
+            await node.DisposeAsync().AsTask().WaitAsync(Wait.Timeout);
             foreach (Task<ProposalResult> call in calls)
             {
                 await call.ContinueWith(static _ => { }, TaskScheduler.Default);
@@ -170,10 +167,8 @@ public sealed class FullDiskTests
         machine.Problem = "again";
         Task<ProposalResult> open = node.ProposeAsync("c"u8.ToArray(), RealCluster.Soon()).AsTask();
         await node.WaitAsync(status => status.ApplyPause is not null, RealCluster.Soon());
-        long began = Environment.TickCount64;
-        await cluster.StopAsync("solo");
+        await cluster.StopAsync("solo").WaitAsync(Wait.Timeout);
         Assert.That(machine.Closed);
-        Assert.That(Environment.TickCount64 - began, Is.LessThan(30_000));
         Assert.That(
             (await RealCluster.Thrown(async () => await open)).Outcome,
             Is.EqualTo(WriteOutcome.Unknown),

@@ -53,11 +53,7 @@ public sealed class LateLoopTests
             go.Set();
         }
         Assert.That(() => machine.Closed, Is.True.After(60_000, 10));
-        long until = Environment.TickCount64 + 60_000;
-        while (!await StartsAsync(cluster, "east"))
-        {
-            Assert.That(Environment.TickCount64, Is.LessThan(until), "the directory stayed locked");
-        }
+        await Wait.UntilAsync(() => StartsAsync(cluster, "east"), "the directory stayed locked");
         await cluster["east"].WaitForLeaderAsync(RealCluster.Soon());
     }
 

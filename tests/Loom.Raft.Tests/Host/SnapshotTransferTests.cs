@@ -99,9 +99,7 @@ public sealed class SnapshotTransferTests
         MemberId from = cluster[behind].Status.Snapshot!.From;
         string other = sources.Single(n => cluster[n].Status.MemberId == from);
         ListMachine slow = cluster.Machine(other);
-        long start = Stopwatch.GetTimestamp();
-        await cluster.StopAsync(source ? other : behind);
-        Assert.That(Stopwatch.GetElapsedTime(start).TotalSeconds, Is.LessThan(20));
+        await cluster.StopAsync(source ? other : behind).WaitAsync(Wait.Timeout);
         Array.ForEach(machines, machine => machine.OnChunk = null);
         if (source)
         {

@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -263,12 +264,10 @@ public sealed class ThreeMembersTests
                 ),
         ];
         await Task.Delay(300);
-        System.Diagnostics.Stopwatch watch = System.Diagnostics.Stopwatch.StartNew();
         foreach (string name in new[] { await cluster.LeaderAsync(), "east", "west", "south" }.Distinct().ToArray())
         {
-            await cluster.StopAsync(name);
+            await cluster.StopAsync(name).WaitAsync(Wait.Timeout);
         }
-        Assert.That(watch.Elapsed, Is.LessThan(TimeSpan.FromSeconds(60)), "it is bounded");
         running = false;
         await Task.WhenAll(clients).WaitAsync(RealCluster.Soon());
         Assert.That(acknowledged, Is.Not.Empty);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Snapshots;
@@ -187,7 +188,7 @@ public sealed class TransferTests
         cluster[1].Fetcher.Want(900);
         _ = cluster[1].Take();
         double seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
-        Assert.That(seconds, Is.GreaterThan(0.9).And.LessThan(30));
+        Assert.That(seconds, Is.GreaterThan(0.9));
     }
 
     [Test]
@@ -322,16 +323,14 @@ public sealed class TransferTests
     }
 
     [Test]
-    public void Closing_in_the_middle_waits_for_nobody()
+    public async Task Closing_in_the_middle_waits_for_nobody()
     {
         TransferCluster cluster = new(["a", "b"], bytesPerSecond: 16 * Megabyte);
         cluster[2].State = RandomBytes(64 * Megabyte);
         cluster[1].Fetcher.Want(900);
         Assert.That(() => cluster[1].Fetcher.Progress?.Bytes, Is.GreaterThan(Megabyte).After(60_000, 5));
         Assert.That(cluster[1].Fetcher.Progress!.From, Is.EqualTo(TransferCluster.IdOf(2)));
-        long start = Stopwatch.GetTimestamp();
-        cluster.Dispose();
-        Assert.That(Stopwatch.GetElapsedTime(start).TotalSeconds, Is.LessThan(30));
+        await Task.Run(cluster.Dispose).WaitAsync(Wait.Timeout);
         Assert.That(cluster[1].Begun.Single().Disposed);
     }
 

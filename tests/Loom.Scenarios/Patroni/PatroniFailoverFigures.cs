@@ -36,9 +36,9 @@ public sealed class PatroniFailoverFigures
     {
         PatroniPair.Require();
         string root = Directory.CreateTempSubdirectory("loom-patroni-store-").FullName;
-        using (LoomCluster store = await LoomCluster.StartThreeAsync(root))
+        using (ProcessCluster store = await Clusters.ThreeAsync(root))
         {
-            await MeasureAsync("loom", store.Nodes.Select(node => node.Endpoint["http://".Length..]));
+            await MeasureAsync("loom", store.Members.Select(node => node.Endpoint));
         }
 
         Directory.Delete(root, recursive: true);
@@ -52,14 +52,14 @@ public sealed class PatroniFailoverFigures
         List<double> seconds = new();
         for (int i = 0; i < Trials; i++)
         {
-            await primary.RenewedAsync(TimeSpan.FromSeconds(10));
+            await primary.RenewedAsync();
             await Task.Delay(200);
             primary.Kill();
             Stopwatch watch = Stopwatch.StartNew();
-            await pair.UntilAsync(replica.IsWritableAsync, 60, "no failover");
+            await pair.UntilAsync(replica.IsWritableAsync, "no failover");
             seconds.Add(watch.Elapsed.TotalSeconds);
             primary.Start();
-            await pair.UntilAsync(primary.IsFollowingAsync, 60, "the old primary does not follow");
+            await pair.UntilAsync(primary.IsFollowingAsync, "the old primary does not follow");
             (primary, replica) = (replica, primary);
         }
 

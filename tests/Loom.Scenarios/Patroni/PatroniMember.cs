@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using Loom.Scenarios.Processes;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Patroni;
 
@@ -122,22 +122,13 @@ internal sealed class PatroniMember(string name, int sqlPort, int restPort, stri
     /// Waits for the next round in which it renewed its lock: behind it, a kill is always as long before the lock's
     /// end.
     /// </summary>
-    public async Task RenewedAsync(TimeSpan limit)
+    public Task RenewedAsync()
     {
         int Rounds() =>
             process.Lines.Count(line => line.Contains("the leader with the lock", StringComparison.Ordinal));
 
         int before = Rounds();
-        Stopwatch watch = Stopwatch.StartNew();
-        while (Rounds() == before)
-        {
-            if (watch.Elapsed > limit)
-            {
-                throw new TimeoutException($"{name} renewed nothing for {limit.TotalSeconds} s\n{Output()}");
-            }
-
-            await Task.Delay(20);
-        }
+        return Wait.UntilAsync(() => Rounds() > before, () => $"{name} renews nothing\n{Output()}");
     }
 
     public string Output() => $"== {name}\n{process.Tail(40)}";

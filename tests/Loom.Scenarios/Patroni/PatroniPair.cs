@@ -52,9 +52,9 @@ internal sealed class PatroniPair : IDisposable
             }
 
             pair.Members[0].Start();
-            await pair.UntilAsync(pair.Members[0].IsWritableAsync, 60, "no primary");
+            await pair.UntilAsync(pair.Members[0].IsWritableAsync, "no primary");
             pair.Members[1].Start();
-            await pair.UntilAsync(pair.Members[1].IsFollowingAsync, 60, "no replica");
+            await pair.UntilAsync(pair.Members[1].IsFollowingAsync, "no replica");
             return pair;
         }
         catch
@@ -64,21 +64,12 @@ internal sealed class PatroniPair : IDisposable
         }
     }
 
-    public async Task UntilAsync(Func<Task<bool>> condition, int seconds, string otherwise)
-    {
-        Stopwatch watch = Stopwatch.StartNew();
-        while (!await condition())
-        {
-            if (watch.Elapsed.TotalSeconds > seconds)
-            {
-                throw new TimeoutException(
-                    $"{otherwise} after {seconds} s\n{string.Join('\n', Members.Select(member => member.Output()))}"
-                );
-            }
-
-            await Task.Delay(100);
-        }
-    }
+    public Task UntilAsync(Func<Task<bool>> condition, string otherwise) =>
+        Wait.UntilAsync(
+            condition,
+            holds => holds,
+            _ => $"{otherwise}\n{string.Join('\n', Members.Select(member => member.Output()))}"
+        );
 
     /// <summary>patronictl, as an operator calls it.</summary>
     public static async Task<string> ControlAsync(PatroniMember at, params string[] arguments)

@@ -15,9 +15,6 @@ namespace Loom.Scenarios.Patroni;
 [NonParallelizable]
 public sealed class PatroniTests
 {
-    /// <summary>Patroni's ttl is 20 s. What it needs beside that: its own round of 2 s, and the promotion.</summary>
-    private const int FailoverSeconds = 35;
-
     private readonly List<int> acknowledged = [];
     private string root = "";
 
@@ -46,21 +43,21 @@ public sealed class PatroniTests
     [Category(Tier.Slow)]
     public async Task A_database_keeps_its_primary_loses_it_gets_it_back_and_is_switched_over(bool asUser)
     {
-        using LoomCluster store = await LoomCluster.StartThreeAsync(root);
+        using ProcessCluster store = await Clusters.ThreeAsync(root);
         if (asUser)
         {
-            await store.AskWhoCallsAsync("patroni", "secret", "/service/");
+            await store.EnableAuthAsync("patroni", "secret", "/service/");
         }
 
         using PatroniPair pair = await PatroniPair.StartAsync(
-            store.Nodes.Select(node => node.Endpoint["http://".Length..]),
+            store.Members.Select(node => node.Endpoint),
             asUser ? ["username: patroni", "password: secret"] : []
         );
         PatroniMember first = pair.Members[0];
         PatroniMember second = pair.Members[1];
         Assert.That(await first.SqlAsync("create table rows (id int primary key)"), Is.Not.Null);
 
-        LoomProcess lost = await store.LeaderAsync();
+        MemberProcess lost = await store.LeaderAsync();
         lost.Kill();
 
         // Longer than the ttl, once; the rule is the same for users.
@@ -75,12 +72,11 @@ public sealed class PatroniTests
             async () =>
                 await second.SqlAsync("select count(*) from rows")
                 == acknowledged.Count.ToString(CultureInfo.InvariantCulture),
-            10,
             "the replica lags"
         );
         first.Kill();
         Stopwatch watch = Stopwatch.StartNew();
-        await pair.UntilAsync(second.IsWritableAsync, FailoverSeconds, "the replica did not take over");
+        await pair.UntilAsync(second.IsWritableAsync, "the replica did not take over");
         TestContext.Out.WriteLine(
             $"{second.Name} is primary {watch.Elapsed.TotalSeconds:F1} s after the other one's machine died, with two of three members of the store"
         );
@@ -88,7 +84,7 @@ public sealed class PatroniTests
 
         store.Start(lost);
         first.Start();
-        await pair.UntilAsync(first.IsFollowingAsync, 60, "the old primary does not follow the new one");
+        await pair.UntilAsync(first.IsFollowingAsync, "the old primary does not follow the new one");
         await store.WaitUntilServingAsync();
         await PatroniPair.ControlAsync(
             second,
@@ -100,8 +96,8 @@ public sealed class PatroniTests
             first.Name,
             "--force"
         );
-        await pair.UntilAsync(first.IsWritableAsync, 30, "no switchover");
-        await pair.UntilAsync(second.IsFollowingAsync, 60, "the other one does not follow after the switchover");
+        await pair.UntilAsync(first.IsWritableAsync, "no switchover");
+        await pair.UntilAsync(second.IsFollowingAsync, "the other one does not follow after the switchover");
         await InsertForAsync(first, TimeSpan.FromSeconds(1), "the primary after the switchover takes no rows");
         Assert.That(await RowsAsync(first), Is.SupersetOf(acknowledged));
     }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
 
@@ -7,7 +8,7 @@ namespace Loom.Scenarios.Processes;
 /// <c>checkpoint-INDEX.tmp</c> is written beside, renamed, and the oldest of three is deleted.
 /// Record files grow at no other time as long as little is written from one checkpoint to the next.
 /// </summary>
-internal sealed class CheckpointWatch(LoomProcess node)
+internal sealed class CheckpointWatch(MemberProcess node)
 {
     private readonly string records = Path.Combine(node.DataDirectory, "records");
     private Sight before = new("", 0, 0, false);

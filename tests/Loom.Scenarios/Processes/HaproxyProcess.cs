@@ -28,15 +28,13 @@ internal sealed class HaproxyProcess : IDisposable
 
     /// <param name="cluster">What stands behind it.</param>
     /// <param name="datacenter">Where it stands: its members first.</param>
-    public static HaproxyProcess Start(LoomCluster cluster, string datacenter)
+    public static HaproxyProcess Start(ProcessCluster cluster, string datacenter)
     {
         string program = Require();
         int port = FreePorts.Take();
         IEnumerable<string> servers = cluster
-            .Nodes.OrderBy(n => n.Datacenter == datacenter ? 0 : 1)
-            .Select(n =>
-                $"    server {n.Name} {new Uri(n.Endpoint).Authority}{(n.Datacenter == datacenter ? "" : " backup")}"
-            );
+            .Members.OrderBy(n => n.Datacenter == datacenter ? 0 : 1)
+            .Select(n => $"    server {n.Name} {n.Endpoint}{(n.Datacenter == datacenter ? "" : " backup")}");
         string file = Path.GetTempFileName();
         File.WriteAllText(
             file,

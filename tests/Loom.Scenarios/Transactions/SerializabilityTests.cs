@@ -14,9 +14,6 @@ namespace Loom.Scenarios.Transactions;
 [Category(Tier.Slow)]
 public sealed class SerializabilityTests
 {
-    /// <summary>Only keeps a failing test from hanging.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
-
     private WatchedProcess[] processes = [];
     private string directory = null!;
     private int[] ports = null!;
@@ -158,15 +155,10 @@ public sealed class SerializabilityTests
 
     private async Task UntilAsync(Func<bool> holds)
     {
-        long until = Environment.TickCount64 + (long)Limit.TotalMilliseconds;
-        while (!holds())
-        {
-            if (Environment.TickCount64 > until || !processes.All(process => process.IsRunning))
-            {
-                Assert.Fail(string.Join("\n---\n", processes.Select(process => process.Tail(10))));
-            }
+        bool held = false;
+        await Wait.UntilAsync(() => (held = holds()) || !processes.All(process => process.IsRunning), Tails);
+        Assert.That(held, Tails);
 
-            await Task.Delay(100);
-        }
+        string Tails() => string.Join("\n---\n", processes.Select(process => process.Tail(10)));
     }
 }

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Workload;
@@ -73,17 +74,10 @@ internal sealed class BalancedTraffic : IDisposable
     }
 
     /// <summary>Until the next put is acknowledged, of whoever.</summary>
-    public async Task<TimeSpan> UntilNextAsync(TimeSpan limit)
+    public Task UntilNextAsync()
     {
-        long from = Stopwatch.GetTimestamp();
         int before = Acknowledged;
-        while (Acknowledged == before)
-        {
-            Assert.That(Stopwatch.GetElapsedTime(from), Is.LessThan(limit), "no put went through the balancer");
-            await Task.Delay(20);
-        }
-
-        return Stopwatch.GetElapsedTime(from);
+        return Wait.UntilAsync(() => Acknowledged > before, "no put went through the balancer");
     }
 
     /// <summary>Ends the writers, and the watch once it has seen all of theirs.</summary>

@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Workload;
@@ -12,7 +13,7 @@ namespace Loom.Scenarios.Workload;
 /// one put that was under way: its value, its version and the revision of every put that was acknowledged. A writer
 /// ends at its first error.
 /// </summary>
-internal sealed class OwnedKeys(LoomCluster cluster, LoomProcess node)
+internal sealed class OwnedKeys(MemberProcess node)
 {
     private const int Writers = 8;
     private const int KeysOfEach = 5;
@@ -114,8 +115,7 @@ internal sealed class OwnedKeys(LoomCluster cluster, LoomProcess node)
             unknown[writer] = put;
             try
             {
-                PutResponse response = await cluster
-                    .Kv(node)
+                PutResponse response = await node.Kv()
                     .PutAsync(
                         new PutRequest
                         {
@@ -141,8 +141,7 @@ internal sealed class OwnedKeys(LoomCluster cluster, LoomProcess node)
 
     private async Task<KeyValue?> ReadAsync(string key, long revision) =>
         (
-            await cluster
-                .Kv(node)
+            await node.Kv()
                 .RangeAsync(
                     new RangeRequest { Key = ByteString.CopyFromUtf8(key), Revision = revision },
                     deadline: DateTime.UtcNow.AddSeconds(10)

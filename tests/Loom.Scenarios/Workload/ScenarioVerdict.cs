@@ -4,6 +4,7 @@ using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.History;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Scenarios.Workload;
@@ -14,11 +15,12 @@ namespace Loom.Scenarios.Workload;
 /// </summary>
 internal static class ScenarioVerdict
 {
-    public static async Task CheckAsync(LoomCluster cluster, ScenarioWorkload workload)
+    public static async Task CheckAsync(ProcessCluster cluster, ScenarioWorkload workload)
     {
         await cluster.WaitUntilServingAsync();
         RangeResponse everything = await cluster
-            .Kv(cluster.Nodes[0])
+            .Members[0]
+            .Kv()
             .RangeAsync(
                 new RangeRequest
                 {
@@ -33,21 +35,19 @@ internal static class ScenarioVerdict
         RevisionChecker.Check([.. workload.Operations], await RevisionsAsync(cluster, last));
     }
 
-    private static async Task CheckHashesAsync(LoomCluster cluster, long revision)
+    private static async Task CheckHashesAsync(ProcessCluster cluster, long revision)
     {
         SortedDictionary<string, uint> hashes = new(StringComparer.Ordinal);
-        foreach (LoomProcess node in cluster.Nodes)
+        foreach (MemberProcess node in cluster.Members)
         {
             // A linearizable read first: the replica has then applied what the first one answered from.
-            await cluster
-                .Kv(node)
+            await node.Kv()
                 .RangeAsync(
                     new RangeRequest { Key = ScenarioWorkload.Key(0) },
                     deadline: DateTime.UtcNow.AddSeconds(60)
                 );
             hashes[node.Name] = (
-                await cluster
-                    .Maintenance(node)
+                await node.Maintenance()
                     .HashKVAsync(new HashKVRequest { Revision = revision }, deadline: DateTime.UtcNow.AddSeconds(60))
             ).Hash;
         }
@@ -63,7 +63,7 @@ internal static class ScenarioVerdict
     /// What each revision wrote. The workload never deletes, so a range at revision r of pairs modified at r is all of
     /// it.
     /// </summary>
-    private static async Task<IReadOnlyList<RevisionRecord>> RevisionsAsync(LoomCluster cluster, long last)
+    private static async Task<IReadOnlyList<RevisionRecord>> RevisionsAsync(ProcessCluster cluster, long last)
     {
         ConcurrentDictionary<long, RevisionRecord> found = [];
         await Parallel.ForEachAsync(
@@ -72,7 +72,8 @@ internal static class ScenarioVerdict
             async (revision, token) =>
             {
                 RangeResponse at = await cluster
-                    .Kv(cluster.Nodes[revision % cluster.Nodes.Count])
+                    .Members[revision % cluster.Members.Count]
+                    .Kv()
                     .RangeAsync(
                         new RangeRequest
                         {

@@ -5,6 +5,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Simulation.History;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Workload;
 
@@ -13,7 +14,7 @@ namespace Loom.Scenarios.Workload;
 /// local read, and a transaction over two keys.
 /// Every value is unique, so that each revision names its cause. One history for the whole life of the cluster.
 /// </summary>
-internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposable
+internal sealed class ScenarioWorkload(ProcessCluster cluster, int seed) : IDisposable
 {
     private const int Keys = 6;
     private const int ClientsPerNode = 2;
@@ -43,7 +44,7 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
         stop = new CancellationTokenSource();
         round++;
         running = Task.WhenAll(
-            cluster.Nodes.SelectMany(
+            cluster.Members.SelectMany(
                 (node, n) =>
                     Enumerable
                         .Range(0, ClientsPerNode)
@@ -69,7 +70,7 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
 
     public static int Value(KeyValue pair) => int.Parse(pair.Value.ToStringUtf8(), CultureInfo.InvariantCulture);
 
-    private async Task ClientAsync(int client, int member, LoomProcess node, CancellationToken token)
+    private async Task ClientAsync(int client, int member, MemberProcess node, CancellationToken token)
     {
         Random random = new((seed * 1000) + (round * 100) + client);
         while (!token.IsCancellationRequested)
@@ -148,15 +149,15 @@ internal sealed class ScenarioWorkload(LoomCluster cluster, int seed) : IDisposa
 
     private int NewValue() => Interlocked.Increment(ref nextValue);
 
-    private async Task RunAsync(
-        LoomProcess node,
+    private static async Task RunAsync(
+        MemberProcess node,
         ClientOperation operation,
         Func<KV.KVClient, ClientOperation, Task> call
     )
     {
         try
         {
-            await call(cluster.Kv(node), operation);
+            await call(node.Kv(), operation);
             operation.Return = Stopwatch.GetTimestamp();
             if (node.Life != operation.MemberLife)
             {

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
+using Loom.TestSupport;
 
 namespace Loom.Scenarios.Workload;
 
@@ -18,17 +19,17 @@ internal sealed class UserTraffic
     private const string Password = "secret";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    private readonly LoomCluster cluster;
+    private readonly ProcessCluster cluster;
     private readonly SemaphoreSlim turn = new(1);
     private readonly Task running;
-    private LoomProcess through;
+    private MemberProcess through;
     private (string Text, DateTime Given) token;
     private volatile bool stopping;
 
-    private UserTraffic(LoomCluster cluster)
+    private UserTraffic(ProcessCluster cluster)
     {
         this.cluster = cluster;
-        through = cluster.Nodes[^1];
+        through = cluster.Members[^1];
         running = Task.Run(RunAsync);
     }
 
@@ -37,14 +38,14 @@ internal sealed class UserTraffic
     public int Written { get; private set; }
 
     /// <summary>From now on the cluster asks who calls.</summary>
-    public static async Task<UserTraffic> StartAsync(LoomCluster cluster)
+    public static async Task<UserTraffic> StartAsync(ProcessCluster cluster)
     {
-        await cluster.AskWhoCallsAsync(User, Password, Prefix);
+        await cluster.EnableAuthAsync(User, Password, Prefix);
         return new UserTraffic(cluster);
     }
 
     /// <summary>Returns when no write is under way through the member before.</summary>
-    public async Task UseAsync(LoomProcess member)
+    public async Task UseAsync(MemberProcess member)
     {
         await turn.WaitAsync();
         (through, token) = (member, default);
@@ -52,7 +53,7 @@ internal sealed class UserTraffic
     }
 
     /// <summary>Makes another call between two writes.</summary>
-    public Task<T> CallAsync<T>(Func<LoomProcess, Metadata, DateTime, AsyncUnaryCall<T>> call) =>
+    public Task<T> CallAsync<T>(Func<MemberProcess, Metadata, DateTime, AsyncUnaryCall<T>> call) =>
         CallAsync(() => TryAsync(call));
 
     private async Task<T> CallAsync<T>(Func<Task<T>> act)
@@ -69,17 +70,11 @@ internal sealed class UserTraffic
     }
 
     /// <summary>Returns when a write with a token of this age has succeeded.</summary>
-    public async Task WriteWithTokenOfAsync(TimeSpan age)
-    {
-        DateTime until = DateTime.UtcNow + Timeout;
-        while (!await CallAsync(async () => await TryAsync(Put) is not null && DateTime.UtcNow - token.Given >= age))
-        {
-            if (DateTime.UtcNow > until)
-            {
-                throw new TimeoutException($"no token lives for {age} on {through.Name}\n{through.Output()}");
-            }
-        }
-    }
+    public Task WriteWithTokenOfAsync(TimeSpan age) =>
+        cluster.UntilAsync(
+            () => CallAsync(async () => await TryAsync(Put) is not null && DateTime.UtcNow - token.Given >= age),
+            $"no token lives for {age} on {through.Name}"
+        );
 
     public Task StopAsync()
     {
@@ -89,10 +84,10 @@ internal sealed class UserTraffic
 
     public static ByteString Key(string name) => ByteString.CopyFromUtf8(Prefix + name);
 
-    private AsyncUnaryCall<PutResponse> Put(LoomProcess member, Metadata headers, DateTime deadline) =>
-        cluster.Kv(member).PutAsync(new PutRequest { Key = Key($"w{Written}") }, headers, deadline);
+    private AsyncUnaryCall<PutResponse> Put(MemberProcess member, Metadata headers, DateTime deadline) =>
+        member.Kv().PutAsync(new PutRequest { Key = Key($"w{Written}") }, headers, deadline);
 
-    private async Task<T> TryAsync<T>(Func<LoomProcess, Metadata, DateTime, AsyncUnaryCall<T>> call)
+    private async Task<T> TryAsync<T>(Func<MemberProcess, Metadata, DateTime, AsyncUnaryCall<T>> call)
     {
         DateTime deadline = DateTime.UtcNow + Timeout;
         while (true)
@@ -100,7 +95,7 @@ internal sealed class UserTraffic
             if (token.Text is null)
             {
                 AuthenticateRequest login = new() { Name = User, Password = Password };
-                AuthenticateResponse given = await cluster.Users(through).AuthenticateAsync(login, deadline: deadline);
+                AuthenticateResponse given = await through.Auth().AuthenticateAsync(login, deadline: deadline);
                 token = (given.Token, DateTime.UtcNow);
             }
 

@@ -1,4 +1,6 @@
 using Loom.Store;
+using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

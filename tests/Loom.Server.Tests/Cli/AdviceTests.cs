@@ -1,6 +1,7 @@
 using Loom.Raft;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

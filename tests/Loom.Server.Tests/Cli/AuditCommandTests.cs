@@ -6,6 +6,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Errors;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
@@ -21,7 +22,7 @@ internal sealed class AuditCommandTests
     public void Prepare()
     {
         root = Directory.CreateTempSubdirectory("loom-audit-");
-        cluster = new ProcessCluster(root.FullName, ["a"]);
+        cluster = new ProcessCluster(["a"], root.FullName);
     }
 
     [TearDown]
@@ -52,7 +53,7 @@ internal sealed class AuditCommandTests
             }
 
             await ShipAsync(shipped);
-            await cluster.KillAsync("a");
+            cluster["a"].Kill();
             await killed.CancelAsync();
             await Task.WhenAll(writers);
         }
@@ -76,7 +77,7 @@ internal sealed class AuditCommandTests
     public async Task Root_follows_the_changes_of_a_user_until_the_node_stops()
     {
         await ServeAsync();
-        Auth.AuthClient auth = new(cluster.Channel("a"));
+        Auth.AuthClient auth = new(cluster["a"].Channel);
         foreach (string name in (string[])["root", "eve"])
         {
             await auth.UserAddAsync(new AuthUserAddRequest { Name = name, Password = "pw" });
@@ -106,7 +107,7 @@ internal sealed class AuditCommandTests
                 );
             }
 
-            await cluster.KillAsync("a", "TERM");
+            await cluster["a"].TerminateAsync();
             await follower.WaitForExitAsync(limit.Token);
             Assert.That(follower.ExitCode, Is.Not.EqualTo(ExitCode.Ok));
         }
@@ -119,13 +120,19 @@ internal sealed class AuditCommandTests
     private static string? KeyOf(JsonElement record) => record.GetProperty("keys")[0].GetProperty("key").GetString();
 
     private string[] Arguments(params string[] command) =>
-        [.. command, "--endpoints", cluster.Endpoint("a"), "--timeout", "60s"];
+        [.. command, "--endpoints", cluster["a"].Endpoint, "--timeout", "60s"];
 
     private Task ServeAsync()
     {
         // Checkpoints come often, so that a kill meets them.
-        cluster.Serve("a", "--audit-retention-bytes", "67108864", "--snapshot-count", "100", "--bcrypt-cost", "4");
-        return cluster.WaitUntilReadyAsync();
+        return cluster.StartAsync(
+            "--audit-retention-bytes",
+            "67108864",
+            "--snapshot-count",
+            "100",
+            "--bcrypt-cost",
+            "4"
+        );
     }
 
     private async Task ShipAsync(List<JsonElement> shipped)
@@ -146,7 +153,7 @@ internal sealed class AuditCommandTests
         CancellationToken killed
     )
     {
-        using GrpcChannel channel = GrpcChannel.ForAddress("http://" + cluster.Endpoint("a"));
+        using GrpcChannel channel = GrpcChannel.ForAddress("http://" + cluster["a"].Endpoint);
         KV.KVClient kv = new(channel);
         for (int i = 0; !killed.IsCancellationRequested; i++)
         {

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Loom.Raft;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Cli;
 

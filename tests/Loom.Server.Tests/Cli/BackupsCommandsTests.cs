@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

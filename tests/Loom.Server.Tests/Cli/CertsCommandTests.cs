@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Loom.Server.Errors;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using Loom.Raft;
 using Loom.Server.Cli;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -1,5 +1,5 @@
 using Loom.Server.Errors;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
@@ -144,7 +144,7 @@ internal sealed class ClusterAdviceTests
                 data = Path.Combine(directory, "data"),
                 backup = Path.Combine(directory, "backup");
             string[] flags = ["--name", "one", "--data-dir", data, "--listen-client-urls", $"http://{endpoint}"];
-            using (ServeProcess serve = new(directory, flags))
+            using (WatchedProcess serve = NodeProgram.Serve(directory, flags))
             {
                 await serve.WaitUntilReadyAsync();
                 Assert.That((await CommandRun.OfAsync("--endpoints", endpoint, "put", "a", "1")).Code, Is.Zero);
@@ -166,7 +166,7 @@ internal sealed class ClusterAdviceTests
             Directory.Move(data, data + ".old");
             CommandRun restore = await CommandRun.OfAsync("restore", backup, "--name", "one", "--data-dir", data);
             Assert.That(restore.Code, Is.Zero, restore.Error);
-            using ServeProcess again = new(directory, flags);
+            using WatchedProcess again = NodeProgram.Serve(directory, flags);
             await again.WaitUntilReadyAsync();
             Assert.That((await CommandRun.OfAsync("--endpoints", endpoint, "get", "a")).Output, Is.EqualTo("a\t1\n"));
         }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
@@ -12,16 +13,15 @@ internal sealed class EventsCommandTests
     public async Task A_node_that_was_killed_still_tells_what_happened_before()
     {
         DirectoryInfo root = Directory.CreateTempSubdirectory("loom-events-");
-        using (ProcessCluster cluster = new(root.FullName, ["a@fra"]))
+        using (ProcessCluster cluster = new(["a@fra"], root.FullName))
         {
-            foreach (string signal in (string[])["TERM", "KILL", ""])
-            {
-                cluster.Serve("a", "--log-level", "error");
-                await cluster.WaitUntilReadyAsync();
-                await (signal.Length > 0 ? cluster.KillAsync("a", signal) : Task.CompletedTask);
-            }
+            await cluster.StartAsync("--log-level", "error");
+            await cluster["a"].TerminateAsync();
+            await cluster.StartAsync("--log-level", "error");
+            cluster.KillAll();
+            await cluster.StartAsync("--log-level", "error");
 
-            string[] events = ["events", "--endpoints", cluster.Endpoint("a")];
+            string[] events = ["events", "--endpoints", cluster["a"].Endpoint];
             CommandRun plain = await CommandRun.OfAsync(events);
             CommandRun json = await CommandRun.OfAsync([.. events, "--since", "2020-01-01", "-o", "json"]);
             CommandRun future = await CommandRun.OfAsync([.. events, "--since", "2999-01-01T00:00:00+02:00"]);

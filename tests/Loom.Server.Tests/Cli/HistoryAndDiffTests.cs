@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Loom.Server.Cli.Revisions;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -2,8 +2,8 @@ using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Locking;
 using Loom.Server.Cli.Processes;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 

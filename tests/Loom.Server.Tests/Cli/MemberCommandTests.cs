@@ -1,4 +1,4 @@
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
@@ -87,25 +87,16 @@ internal sealed class MemberCommandTests
     [Category(Loom.TestSupport.Tier.Slow)]
     public async Task A_new_member_is_told_the_token_of_its_cluster()
     {
-        string root = Directory.CreateTempSubdirectory("loom-token-").FullName;
-        try
-        {
-            using ProcessCluster withToken = new(root, ["east1@east"]);
-            withToken.Serve("east1");
-            await withToken.WaitUntilReadyAsync();
-            CommandRun added = await CommandRun.OfAsync([
-                "member",
-                .. FourthVoter,
-                "--standby",
-                "--endpoints",
-                withToken.Endpoint("east1"),
-            ]);
-            Assert.That(added.Error, Does.Contain("' --initial-cluster-token 'restored'"));
-        }
-        finally
-        {
-            Directory.Delete(root, recursive: true);
-        }
+        using ProcessCluster withToken = new(["east1@east"]);
+        await withToken.StartAsync();
+        CommandRun added = await CommandRun.OfAsync([
+            "member",
+            .. FourthVoter,
+            "--standby",
+            "--endpoints",
+            withToken["east1"].Endpoint,
+        ]);
+        Assert.That(added.Error, Does.Contain($"' --initial-cluster-token '{ProcessCluster.Token}'"));
     }
 
     private Task<CommandRun> RunAsync(params string[] arguments) =>

@@ -1,6 +1,6 @@
 using Loom.Raft;
 using Loom.Server.Errors;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Cli;
 

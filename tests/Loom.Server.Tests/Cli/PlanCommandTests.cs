@@ -1,24 +1,12 @@
 using Loom.Server.Errors;
-using Loom.Server.Tests.Docs;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Cli;
 
-/// <summary>What <c>loom plan</c> prints, and that its page shows just that.</summary>
+/// <summary>What <c>loom plan</c> prints.</summary>
 [TestFixture]
 internal sealed class PlanCommandTests
 {
-    [Test]
-    public async Task The_page_shows_what_the_command_prints()
-    {
-        IReadOnlyList<ShellBlock> calls = DocPage.Read("docs/operate/plan-a-cluster.md").Blocks;
-        Assert.That(calls, Has.Count.GreaterThanOrEqualTo(3));
-        foreach (ShellBlock call in calls)
-        {
-            CommandRun run = await CommandRun.OfAsync(call.Commands.TrimEnd().Split(' ')[1..]);
-            Assert.That(run.Output, Is.EqualTo(call.WholeOutput), call.Commands);
-        }
-    }
-
     [Test]
     public async Task As_JSON_it_has_the_same_answers() =>
         Assert.That(

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -6,6 +6,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
@@ -32,7 +33,7 @@ internal sealed partial class RecoverCommandTests
     [Test]
     public async Task The_runbook_leads_from_two_lost_datacenters_to_a_cluster_that_takes_writes()
     {
-        using ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south", "south2@south/standby"]);
+        using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south", "south2@south/standby"], root);
         long revision = await LoseTwoDatacentersAsync(cluster);
         Queue<string> steps = new(Runbook());
 
@@ -42,7 +43,7 @@ internal sealed partial class RecoverCommandTests
         string examine = steps.Dequeue();
         foreach (string name in (string[])["south1", "south2"])
         {
-            CommandRun examined = await RunAsync(examine.Split(" > ")[0], ("DIR", cluster.DirectoryOf(name)));
+            CommandRun examined = await RunAsync(examine.Split(" > ")[0], ("DIR", cluster[name].DataDirectory));
             await File.WriteAllTextAsync(Path.Combine(root, name + ".json"), examined.Output);
         }
 
@@ -67,12 +68,12 @@ internal sealed partial class RecoverCommandTests
         // There the new cluster, whose member is served with the flags that it always had.
         string made = Path.Combine(root, "new");
         CommandRun recovered = await RunAsync(steps.Dequeue(), [("DIR", best), ("NEW", made), .. named]);
-        string survivor = best == cluster.DirectoryOf("south1") ? "south1" : "south2";
+        string survivor = best == cluster["south1"].DataDirectory ? "south1" : "south2";
         Assert.That(recovered.Error, Does.Contain($"start {survivor} as before, but with --data-dir {made}"));
         Assert.That(steps.Dequeue(), Is.EqualTo("loom serve --data-dir NEW"));
         Assert.That(steps, Is.Empty);
-        cluster.Move(survivor, made);
-        cluster.Serve(survivor, "--initial-cluster-state", "existing");
+        cluster[survivor].DataDirectory = made;
+        cluster.Start(survivor, "--initial-cluster-state", "existing");
         await cluster.WaitUntilReadyAsync();
         await RequireWholeAsync(cluster, survivor, revision);
         await GrowAsync(cluster, survivor);
@@ -86,28 +87,20 @@ internal sealed partial class RecoverCommandTests
     [Category(Tier.Slow)]
     public async Task A_new_cluster_may_begin_with_several_members_and_refuses_the_old_ones()
     {
-        using ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
-        foreach (string name in cluster.Names)
-        {
-            cluster.Serve(name);
-        }
+        using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
+        await cluster.StartAsync();
+        await new KV.KVClient(cluster["south1"].Channel).PutAsync(Put("kept"));
+        cluster.KillAll();
 
-        await cluster.WaitUntilReadyAsync();
-        await new KV.KVClient(cluster.Channel("south1")).PutAsync(Put("kept"));
-        foreach (string name in cluster.Names)
-        {
-            await cluster.KillAsync(name);
-        }
-
-        string old = cluster.DirectoryOf("east1");
+        string old = cluster["east1"].DataDirectory;
         CommandRun recovered = await CommandRun.OfAsync(
             "recover",
-            cluster.DirectoryOf("south1"),
+            cluster["south1"].DataDirectory,
             "--lost=east1,west1",
             "--data-dir",
             NewOf("south1"),
             "--initial-cluster",
-            cluster.List
+            cluster.InitialCluster
         );
         Assert.That(recovered.Code, Is.Zero, recovered.Error);
         foreach (string name in (string[])["east1", "west1"])
@@ -121,18 +114,18 @@ internal sealed partial class RecoverCommandTests
 
         foreach (string name in cluster.Names)
         {
-            cluster.Move(name, NewOf(name));
-            cluster.Serve(name);
+            cluster[name].DataDirectory = NewOf(name);
+            cluster.Start(name);
         }
 
         await cluster.WaitUntilReadyAsync();
-        Assert.That((await new KV.KVClient(cluster.Channel("west1")).RangeAsync(All())).Count, Is.EqualTo(1));
+        Assert.That((await new KV.KVClient(cluster["west1"].Channel).RangeAsync(All())).Count, Is.EqualTo(1));
 
-        await cluster.KillAsync("east1");
-        cluster.Move("east1", old);
-        cluster.Serve("east1");
-        await cluster.WaitUntilSaidAsync("east1", "Keep the old data directory, and start east1 with a new one");
-        await cluster.KillAsync("east1");
+        cluster["east1"].Kill();
+        cluster["east1"].DataDirectory = old;
+        cluster.Start("east1");
+        await cluster["east1"].WaitUntilSaysAsync("Keep the old data directory, and start east1 with a new one");
+        cluster["east1"].Kill();
         Assert.That((await CommandRun.OfAsync("verify", old)).Code, Is.Zero);
 
         string NewOf(string name) => Path.Combine(root, name + "-new");
@@ -142,7 +135,7 @@ internal sealed partial class RecoverCommandTests
     public async Task A_quorum_that_is_left_is_named_and_nothing_is_made()
     {
         using ProcessCluster cluster = await StoppedAsync();
-        string[] left = [cluster.DirectoryOf("east1"), cluster.DirectoryOf("south1")];
+        string[] left = [cluster["east1"].DataDirectory, cluster["south1"].DataDirectory];
         CommandRun examined = await CommandRun.OfAsync(["recover", .. left]);
         Assert.That(examined.Code, Is.Zero, examined.Error);
         Assert.That(examined.Output, Does.Contain("quorum\teast1 and south1 can go on alone"));
@@ -159,24 +152,19 @@ internal sealed partial class RecoverCommandTests
     {
         using ProcessCluster cluster = await StoppedAsync();
         string copy = Path.Combine(root, "copy");
-        using (Process copying = Process.Start("cp", ["-r", cluster.DirectoryOf("east1"), copy]))
+        using (Process copying = Process.Start("cp", ["-r", cluster["east1"].DataDirectory, copy]))
         {
             await copying.WaitForExitAsync();
         }
 
-        foreach (string name in cluster.Names)
-        {
-            cluster.Serve(name);
-        }
-
-        await cluster.WaitUntilReadyAsync();
-        await new KV.KVClient(cluster.Channel("south1")).PutAsync(Put("kept"));
-        await cluster.KillAsync("south1", "TERM");
-        await new KV.KVClient(cluster.Channel("east1")).PutAsync(Put("lost"));
-        await Task.WhenAll(cluster.KillAsync("east1"), cluster.KillAsync("west1"));
+        await cluster.StartAsync();
+        await new KV.KVClient(cluster["south1"].Channel).PutAsync(Put("kept"));
+        await cluster["south1"].TerminateAsync();
+        await new KV.KVClient(cluster["east1"].Channel).PutAsync(Put("lost"));
+        cluster.KillAll();
 
         string report = Path.Combine(root, "south1.json");
-        CommandRun examined = await CommandRun.OfAsync("recover", cluster.DirectoryOf("south1"), "-o", "json");
+        CommandRun examined = await CommandRun.OfAsync("recover", cluster["south1"].DataDirectory, "-o", "json");
         await File.WriteAllTextAsync(report, examined.Output);
         CommandRun compared = await CommandRun.OfAsync("recover", copy, report, "--lost=west1");
         Assert.That(compared.Output, Does.Contain("It is an old copy").And.Contain("may be lost\t"));
@@ -194,7 +182,7 @@ internal sealed partial class RecoverCommandTests
         string made = Path.Combine(root, "new");
         CommandRun refused = await CommandRun.OfAsync(
             "recover",
-            cluster.DirectoryOf("south1"),
+            cluster["south1"].DataDirectory,
             "--lost=east1",
             "--data-dir",
             made
@@ -215,7 +203,7 @@ internal sealed partial class RecoverCommandTests
             string others = string.Join(',', cluster.Names.Where(other => other != name));
             CommandRun run = await CommandRun.OfAsync(
                 "recover",
-                cluster.DirectoryOf(name),
+                cluster[name].DataDirectory,
                 "--lost",
                 others,
                 "--data-dir",
@@ -293,19 +281,11 @@ internal sealed partial class RecoverCommandTests
     /// <summary>Three voters that have formed a cluster, and do not run any more.</summary>
     private async Task<ProcessCluster> StoppedAsync()
     {
-        ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
+        ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
         try
         {
-            foreach (string name in cluster.Names)
-            {
-                cluster.Serve(name);
-            }
-
-            await cluster.WaitUntilReadyAsync();
-            foreach (string name in cluster.Names)
-            {
-                await cluster.KillAsync(name);
-            }
+            await cluster.StartAsync();
+            cluster.KillAll();
 
             return cluster;
         }
@@ -321,34 +301,29 @@ internal sealed partial class RecoverCommandTests
     /// </summary>
     private static async Task<long> LoseTwoDatacentersAsync(ProcessCluster cluster)
     {
-        foreach (string name in cluster.Names)
-        {
-            cluster.Serve(name);
-        }
-
-        await cluster.WaitUntilReadyAsync();
-        KV.KVClient kv = new(cluster.Channel("south1"));
+        await cluster.StartAsync();
+        KV.KVClient kv = new(cluster["south1"].Channel);
         PutResponse[] puts = await Task.WhenAll(
             Enumerable.Range(0, Keys).Select(i => kv.PutAsync(Put($"key-{i:d4}")).ResponseAsync)
         );
         foreach (string name in (string[])["east1", "west1"])
         {
-            await cluster.KillAsync(name);
-            Directory.Delete(cluster.DirectoryOf(name), recursive: true);
+            cluster[name].Kill();
+            Directory.Delete(cluster[name].DataDirectory, recursive: true);
         }
 
-        await Task.WhenAll(cluster.KillAsync("south1", "TERM"), cluster.KillAsync("south2", "TERM"));
+        await Task.WhenAll(cluster["south1"].TerminateAsync(), cluster["south2"].TerminateAsync());
         return puts.Max(put => put.Header.Revision);
     }
 
     private static async Task RequireWholeAsync(ProcessCluster cluster, string name, long revision)
     {
-        RangeResponse all = await new KV.KVClient(cluster.Channel(name)).RangeAsync(All());
+        RangeResponse all = await new KV.KVClient(cluster[name].Channel).RangeAsync(All());
         Assert.That(all.Count, Is.EqualTo(Keys));
 
         // A client that watched the old cluster goes on where it stood.
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch = new Watch.WatchClient(
-            cluster.Channel(name)
+            cluster[name].Channel
         ).Watch();
         await watch.RequestStream.WriteAsync(
             new WatchRequest
@@ -368,9 +343,9 @@ internal sealed partial class RecoverCommandTests
         } while (!response.Canceled);
 
         Assert.That(response.CompactRevision, Is.EqualTo(all.Header.Revision));
-        PutResponse put = await new KV.KVClient(cluster.Channel(name)).PutAsync(Put("since"));
+        PutResponse put = await new KV.KVClient(cluster[name].Channel).PutAsync(Put("since"));
         Assert.That(put.Header.Revision, Is.EqualTo(all.Header.Revision + 1));
-        CommandRun status = await CommandRun.OfAsync("status", "--endpoints", cluster.Endpoint(name), "-o", "json");
+        CommandRun status = await CommandRun.OfAsync("status", "--endpoints", cluster[name].Endpoint, "-o", "json");
         Assert.That(status.Output, Does.Match("\"epoch\":[1-4]\\b"), "by the place of the member");
     }
 
@@ -379,22 +354,22 @@ internal sealed partial class RecoverCommandTests
     {
         string file = Path.Combine(root, "grown.backup");
         Assert.That(
-            (await CommandRun.OfAsync("backup", "save", file, "--endpoints", alone.Endpoint(survivor))).Code,
+            (await CommandRun.OfAsync("backup", "save", file, "--endpoints", alone[survivor].Endpoint)).Code,
             Is.Zero
         );
-        await alone.KillAsync(survivor);
+        alone[survivor].Kill();
         string directory = Directory.CreateDirectory(Path.Combine(root, "grown")).FullName;
-        using ProcessCluster cluster = new(directory, ["south1@south", "north1@north", "mid1@mid"]);
+        using ProcessCluster cluster = new(["south1@south", "north1@north", "mid1@mid"], directory);
         foreach (string name in cluster.Names)
         {
             Assert.That((await cluster.RestoreAsync(file, name)).Code, Is.Zero);
-            cluster.Serve(name);
+            cluster.Start(name);
         }
 
         await cluster.WaitUntilReadyAsync();
         foreach (string name in cluster.Names)
         {
-            Assert.That((await new KV.KVClient(cluster.Channel(name)).RangeAsync(All())).Count, Is.EqualTo(Keys + 1));
+            Assert.That((await new KV.KVClient(cluster[name].Channel).RangeAsync(All())).Count, Is.EqualTo(Keys + 1));
         }
     }
 

@@ -4,8 +4,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
@@ -99,7 +99,10 @@ internal sealed class RestoreCommandTests
         );
 
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
-        using ServeProcess serve = new(root, ["--data-dir", data, "--name", "n1", "--listen-client-urls", url]);
+        using WatchedProcess serve = NodeProgram.Serve(
+            root,
+            ["--data-dir", data, "--name", "n1", "--listen-client-urls", url]
+        );
         await serve.WaitUntilReadyAsync();
         using GrpcChannel channel = GrpcChannel.ForAddress(url);
         KV.KVClient kv = new(channel);
@@ -122,7 +125,7 @@ internal sealed class RestoreCommandTests
     [Category(Tier.Slow)]
     public async Task Three_nodes_and_a_standby_are_restored_from_one_file()
     {
-        ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south", "south2@south/standby"]);
+        ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south", "south2@south/standby"], root);
         foreach (string name in cluster.Names)
         {
             CommandRun run = await cluster.RestoreAsync(file, name, "--bump-revision", "0");
@@ -131,29 +134,24 @@ internal sealed class RestoreCommandTests
 
         using (cluster)
         {
-            foreach (string name in cluster.Names)
-            {
-                cluster.Serve(name);
-            }
-
-            await cluster.WaitUntilReadyAsync();
+            await cluster.StartAsync();
             HashKVResponse[] hashes =
             [
                 .. cluster.Names.Select(name =>
-                    new Maintenance.MaintenanceClient(cluster.Channel(name)).HashKV(
+                    new Maintenance.MaintenanceClient(cluster[name].Channel).HashKV(
                         new HashKVRequest { Revision = revision }
                     )
                 ),
             ];
             Assert.That(hashes.Select(h => h.Hash).Distinct().Count(), Is.EqualTo(1));
             Assert.That(hashes[0].Hash, Is.EqualTo(oldHash));
-            PutResponse put = await new KV.KVClient(cluster.Channel("south2")).PutAsync(
+            PutResponse put = await new KV.KVClient(cluster["south2"].Channel).PutAsync(
                 new PutRequest { Key = ByteString.CopyFromUtf8("new"), Value = ByteString.CopyFromUtf8("v") }
             );
             Assert.That(put.Header.Revision, Is.EqualTo(revision + 1));
             foreach (string name in cluster.Names)
             {
-                RangeResponse range = await new KV.KVClient(cluster.Channel(name)).RangeAsync(
+                RangeResponse range = await new KV.KVClient(cluster[name].Channel).RangeAsync(
                     new RangeRequest
                     {
                         Key = ByteString.CopyFrom(0),
@@ -173,38 +171,30 @@ internal sealed class RestoreCommandTests
     [Category(Tier.Slow)]
     public async Task A_member_of_a_restored_cluster_that_loses_its_disk_is_filled_again()
     {
-        ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
+        ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
         foreach (string name in cluster.Names)
         {
             Assert.That((await cluster.RestoreAsync(file, name, "--bump-revision", "0")).Code, Is.Zero);
-            cluster.Serve(name);
+            cluster.Start(name);
         }
 
         using (cluster)
         {
             await cluster.WaitUntilReadyAsync();
-            KV.KVClient kv = new(cluster.Channel("east1"));
+            KV.KVClient kv = new(cluster["east1"].Channel);
             await kv.PutAsync(
                 new PutRequest { Key = ByteString.CopyFromUtf8("since"), Value = ByteString.CopyFromUtf8("restored") }
             );
             ulong[] old = await IdsAsync(cluster, "west1");
 
-            await cluster.KillAsync("west1");
-            Directory.Delete(cluster.DirectoryOf("west1"), recursive: true);
+            cluster["west1"].Kill();
+            Directory.Delete(cluster["west1"].DataDirectory, recursive: true);
             Stopwatch clock = Stopwatch.StartNew();
-            cluster.Serve("west1");
-            while (
-                await IdsAsync(cluster, "west1") is not [var id]
-                || id == old[0]
-                || !cluster.Said("west1").Contains("ready:", StringComparison.Ordinal)
-            )
-            {
-                Assert.That(clock.Elapsed, Is.LessThan(TimeSpan.FromMinutes(1)), cluster.Said("west1"));
-                await Task.Delay(100);
-            }
-
+            cluster.Start("west1");
+            await cluster.UntilAsync(async () => await IdsAsync(cluster, "west1") is [var id] && id != old[0]);
+            await cluster.WaitUntilReadyAsync();
             TestContext.Out.WriteLine($"whole after {clock.Elapsed.TotalSeconds:F1} s");
-            KV.KVClient filled = new(cluster.Channel("west1"));
+            KV.KVClient filled = new(cluster["west1"].Channel);
             PutResponse put = await filled.PutAsync(
                 new PutRequest { Key = ByteString.CopyFromUtf8("after"), Value = ByteString.CopyFromUtf8("v") }
             );
@@ -212,7 +202,7 @@ internal sealed class RestoreCommandTests
             Assert.That(await HashesAsync(cluster, revision + 2), Has.Exactly(1).Items);
 
             // And with it the cluster does without another: it counts again.
-            await cluster.KillAsync("south1");
+            cluster["south1"].Kill();
             put = await filled.PutAsync(
                 new PutRequest { Key = ByteString.CopyFromUtf8("after"), Value = ByteString.CopyFromUtf8("w") }
             );
@@ -226,45 +216,41 @@ internal sealed class RestoreCommandTests
     public async Task Who_was_not_restored_from_the_same_file_is_refused_by_name()
     {
         string other = await BackupAsync(keys: 2, bytes: 1);
-        ProcessCluster cluster = new(root, ["east1@east", "west1@west", "south1@south"]);
+        ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], root);
         Assert.That((await cluster.RestoreAsync(file, "east1")).Code, Is.Zero);
         Assert.That((await cluster.RestoreAsync(other, "west1")).Code, Is.Zero);
         using (cluster)
         {
             foreach (string name in cluster.Names)
             {
-                cluster.Serve(name);
+                cluster.Start(name);
             }
 
-            await cluster.WaitUntilSaidAsync(
-                "east1",
-                "west1 and east1 were restored from different backups, or in different ways"
-            );
-            await cluster.WaitUntilSaidAsync(
-                "west1",
-                "east1 and west1 were restored from different backups, or in different ways"
-            );
-            await cluster.WaitUntilSaidAsync("east1", "east1 was restored from a backup and south1 was not");
-            await cluster.WaitUntilSaidAsync(
-                "south1",
-                "east1 was restored from a backup and south1 was not; restore all members of one cluster from the same file, with the same options"
-            );
+            await cluster["east1"]
+                .WaitUntilSaysAsync("west1 and east1 were restored from different backups, or in different ways");
+            await cluster["west1"]
+                .WaitUntilSaysAsync("east1 and west1 were restored from different backups, or in different ways");
+            await cluster["east1"].WaitUntilSaysAsync("east1 was restored from a backup and south1 was not");
+            await cluster["south1"]
+                .WaitUntilSaysAsync(
+                    "east1 was restored from a backup and south1 was not; restore all members of one cluster from the same file, with the same options"
+                );
             await Task.Delay(2000);
-            Assert.That(cluster.Names.Select(cluster.Said), Has.None.Contains("ready:"), "nobody serves");
+            Assert.That(cluster.Members.Select(member => member.Error), Has.None.Contains("ready:"), "nobody serves");
         }
     }
 
     [Test]
     public async Task Another_bump_is_another_state()
     {
-        ProcessCluster cluster = new(root, ["east1@east", "west1@west"]);
+        ProcessCluster cluster = new(["east1@east", "west1@west"], root);
         Assert.That((await cluster.RestoreAsync(file, "east1")).Code, Is.Zero);
         Assert.That((await cluster.RestoreAsync(file, "west1", "--bump-revision", "5")).Code, Is.Zero);
         using (cluster)
         {
-            cluster.Serve("east1");
-            cluster.Serve("west1");
-            await cluster.WaitUntilSaidAsync("east1", "were restored from different backups, or in different ways");
+            cluster.Start("east1");
+            cluster.Start("west1");
+            await cluster["east1"].WaitUntilSaysAsync("were restored from different backups, or in different ways");
         }
     }
 
@@ -352,7 +338,7 @@ internal sealed class RestoreCommandTests
     /// <summary>Two, while one takes the place of the other.</summary>
     private static async Task<ulong[]> IdsAsync(ProcessCluster cluster, string name)
     {
-        MemberListResponse list = await new Cluster.ClusterClient(cluster.Channel("east1")).MemberListAsync(
+        MemberListResponse list = await new Cluster.ClusterClient(cluster["east1"].Channel).MemberListAsync(
             new MemberListRequest()
         );
         return [.. list.Members.Where(member => member.Name == name).Select(member => member.ID)];
@@ -365,12 +351,12 @@ internal sealed class RestoreCommandTests
         foreach (string name in cluster.Names)
         {
             // A linearizable read first: HashKV answers from what is applied.
-            _ = await new KV.KVClient(cluster.Channel(name)).RangeAsync(
+            _ = await new KV.KVClient(cluster[name].Channel).RangeAsync(
                 new RangeRequest { Key = ByteString.CopyFromUtf8("since") }
             );
             hashes.Add(
                 (
-                    await new Maintenance.MaintenanceClient(cluster.Channel(name)).HashKVAsync(
+                    await new Maintenance.MaintenanceClient(cluster[name].Channel).HashKVAsync(
                         new HashKVRequest { Revision = revision }
                     )
                 ).Hash
@@ -424,7 +410,7 @@ internal sealed class RestoreCommandTests
         file = Path.Combine(oldRoot, "backup");
         string url = $"http://127.0.0.1:{FreePorts.Take()}",
             data = Path.Combine(oldRoot, "data");
-        using ServeProcess serve = new(oldRoot, ["--data-dir", data, "--listen-client-urls", url]);
+        using WatchedProcess serve = NodeProgram.Serve(oldRoot, ["--data-dir", data, "--listen-client-urls", url]);
         await serve.WaitUntilReadyAsync();
         using GrpcChannel channel = GrpcChannel.ForAddress(url);
         KV.KVClient kv = new(channel);
@@ -449,8 +435,7 @@ internal sealed class RestoreCommandTests
         oldHash = hash.Hash;
         CommandRun run = await CommandRun.OfAsync("backup", "save", file, "--endpoints", url["http://".Length..]);
         Assert.That(run.Code, Is.Zero, run.Error);
-        serve.Signal("TERM");
-        await serve.WaitForExitAsync(TimeSpan.FromSeconds(60));
+        await serve.TerminateAsync();
         revision = hash.Header.Revision;
     }
 }

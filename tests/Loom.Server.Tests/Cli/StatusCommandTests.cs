@@ -1,8 +1,7 @@
 using System.Text.Json;
 using Loom.Raft;
-using Loom.Server.Tests.Etcd;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;

@@ -1,7 +1,8 @@
 using System.Text;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

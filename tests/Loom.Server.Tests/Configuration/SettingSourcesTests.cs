@@ -1,6 +1,7 @@
 using System.Collections;
 using Loom.Server.Configuration;
 using Loom.Store.Options;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Configuration;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Demo;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Demo;
 

@@ -6,10 +6,8 @@ using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
 using Loom.Server.Certificates;
 using Loom.Server.Cli.BugReport;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
-using Loom.Server.Tests.Tls;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;
@@ -98,19 +96,19 @@ internal sealed class BugReportTests
     [Test]
     public async Task An_archive_replaces_no_file_and_never_lies_in_a_data_directory()
     {
-        using Ward ward = new("http");
-        string data = Directory.CreateDirectory(Path.Combine(ward.Root, "data", "raft")).Parent!.FullName;
+        using ProcessCluster cluster = new([]);
+        string data = Directory.CreateDirectory(Path.Combine(cluster.Root, "data", "raft")).Parent!.FullName;
         File.WriteAllText(Path.Combine(data, "lock"), "");
-        string kept = Path.Combine(ward.Root, "kept");
+        string kept = Path.Combine(cluster.Root, "kept");
         File.WriteAllText(kept, "mine");
-        string before = Fingerprint(ward.Root);
+        string before = Fingerprint(cluster.Root);
 
         (string[] Arguments, string Error)[] refused =
         [
             ([data, "--file", kept], "exists"),
             (["--file", Path.Combine(data, "raft", "report")], "would lie in the data directory"),
-            ([ward.Root, "--file", Path.Combine(ward.Root, "report")], "would lie in the data directory"),
-            ([Path.Combine(ward.Root, "absent"), "--file", kept + "2"], "there is no directory"),
+            ([cluster.Root, "--file", Path.Combine(cluster.Root, "report")], "would lie in the data directory"),
+            ([Path.Combine(cluster.Root, "absent"), "--file", kept + "2"], "there is no directory"),
         ];
         foreach ((string[] arguments, string error) in refused)
         {
@@ -119,7 +117,7 @@ internal sealed class BugReportTests
             Assert.That(run.Error, Does.Contain(error));
         }
 
-        Assert.That(Fingerprint(ward.Root), Is.EqualTo(before));
+        Assert.That(Fingerprint(cluster.Root), Is.EqualTo(before));
     }
 
     [TestCase(2014, "The cluster has formed", true)]

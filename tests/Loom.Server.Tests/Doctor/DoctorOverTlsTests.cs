@@ -1,8 +1,5 @@
 using Loom.Server.Certificates;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
-using Loom.Server.Tests.Mapping;
-using Loom.Server.Tests.Tls;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;

@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.Json;
 using Loom.Server.Cli.Doctor;
 using Loom.Server.Cli.Output;
-using Loom.Server.Tests.Cli;
 using Loom.Store.Inspection;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;

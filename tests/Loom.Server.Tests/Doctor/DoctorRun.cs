@@ -1,6 +1,7 @@
 using System.Text.Json;
-using Loom.Server.Tests.Cli;
 using Loom.Store.Inspection;
+using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;
 
@@ -10,8 +11,6 @@ namespace Loom.Server.Tests.Doctor;
 /// <param name="Facts">Null: it got none.</param>
 internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterReport? Facts)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
-
     /// <summary>What a healthy cluster may show on a machine that is small, full or in a container.</summary>
     public static string[] OfThisMachine { get; } =
     ["disk-slow", "disk-low", "data-not-local", "data-in-memory", "memory-low", "file-limit-low"];
@@ -42,21 +41,15 @@ internal sealed record DoctorRun(CommandRun Run, string[] Findings, ClusterRepor
     }
 
     /// <summary>A busy machine may spoil a run, so the doctor is asked until its response is good.</summary>
-    public static async Task<DoctorRun> UntilAsync(Func<DoctorRun, bool> isGood, params string[] arguments)
+    public static Task<DoctorRun> UntilAsync(Func<DoctorRun, bool> isGood, params string[] arguments)
     {
-        DateTime until = DateTime.UtcNow + Timeout;
-        for (int tries = 0; ; tries++)
-        {
-            // The usual wait first: a frozen member takes all of it.
-            DoctorRun run = await OfAsync([.. arguments, "--wait", tries < 5 ? "2s" : "8s"]);
-            if (isGood(run))
-            {
-                return run;
-            }
-
-            Assert.That(DateTime.UtcNow, Is.LessThan(until), $"{string.Join("; ", run.Findings)}\n{run.Run}");
-            await Task.Delay(300);
-        }
+        // The usual wait first: a frozen member takes all of it.
+        int tries = 0;
+        return Wait.UntilAsync(
+            () => OfAsync([.. arguments, "--wait", tries++ < 5 ? "2s" : "8s"]),
+            isGood,
+            run => $"{string.Join("; ", run.Findings)}\n{run.Run}"
+        );
     }
 
     private static string Line(JsonElement finding)

@@ -1,8 +1,6 @@
 using System.Globalization;
 using Loom.Server.Certificates;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
-using Loom.Server.Tests.Tls;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;
@@ -18,49 +16,49 @@ internal sealed class SeededFaultsTests
     [Test]
     public async Task Faults_of_disks()
     {
-        using Ward ward = new("http", "east@east", "west@west", "south@south");
-        string mount = Path.Combine(ward.Root, "disk");
+        using ProcessCluster cluster = new(["east@east", "west@west", "south@south"]);
+        string mount = Path.Combine(cluster.Root, "disk");
         using SmallDisk disk = SmallDisk.Mount(mount, 1024);
-        string memory = Path.Combine("/dev/shm", Path.GetFileName(ward.Root));
+        string memory = Path.Combine("/dev/shm", Path.GetFileName(cluster.Root));
         string[] quota = ["--quota-backend-bytes", "100000"];
         try
         {
-            ward.Start("east", quota);
-            ward.Start("south", quota);
-            ward.Start("west", [.. quota, "--data-dir", Path.Combine(mount, "west")]);
-            await ward.UntilAsync(run => run.IsWell(3));
+            cluster.Start("east", quota);
+            cluster.Start("south", quota);
+            cluster.Start("west", [.. quota, "--data-dir", Path.Combine(mount, "west")]);
+            await cluster.DoctorUntilAsync(run => run.IsWell(3));
 
-            await ward.SeedAsync(
+            await cluster.SeedAsync(
                 async () =>
                 {
                     disk.Freeze();
-                    await ward.LoomAsync("put", "a", "1");
+                    await cluster.LoomAsync("put", "a", "1");
                 },
                 "member-lags west"
             );
             disk.Thaw();
-            await ward.SeedAsync(() => disk.Leave(300), "disk-low west");
-            await ward.SeedAsync(() => disk.Leave(30), "disk-full west");
+            await cluster.SeedAsync(() => disk.Leave(300), "disk-low west");
+            await cluster.SeedAsync(() => disk.Leave(30), "disk-full west");
             disk.Free();
 
-            await ward.SeedAsync(() => FillAsync(ward, 82_000), "quota-near");
-            await ward.SeedAsync(() => FillAsync(ward, 100_000), "quota-reached");
-            await ward.SeedAsync(
+            await cluster.SeedAsync(() => FillAsync(cluster, 82_000), "quota-near");
+            await cluster.SeedAsync(() => FillAsync(cluster, 100_000), "quota-reached");
+            DoctorRun moved = await cluster.SeedAsync(
                 () =>
                 {
-                    ward.Kill("west");
+                    cluster["west"].Kill();
                     Interop.Run("cp", ["-a", "--sparse=always", Path.Combine(mount, "west"), memory]);
-                    ward.Start("west", [.. quota, "--data-dir", memory]);
+                    cluster.Start("west", [.. quota, "--data-dir", memory]);
                 },
                 "data-in-memory west"
             );
-            Assert.That(ward.Last.Facts!.Members.Single(one => one.Name == "east").Facts!.Flushes, Is.Positive);
+            Assert.That(moved.Facts!.Members.Single(one => one.Name == "east").Facts!.Flushes, Is.Positive);
         }
         finally
         {
             // A process that waits for a frozen disk cannot be killed.
             disk.Thaw();
-            ward.KillAll();
+            cluster.KillAll();
             Interop.Run("rm", ["-rf", memory]);
         }
     }
@@ -68,7 +66,12 @@ internal sealed class SeededFaultsTests
     [Test]
     public async Task Faults_of_settings_limits_clocks_and_certificates()
     {
-        using Ward ward = new("https", "east@east", "west@west", "south@south");
+        using ProcessCluster cluster = new(["east@east", "west@west", "south@south"]);
+        foreach (MemberProcess member in cluster.Members)
+        {
+            member.PeerUrl = member.PeerUrl.Replace("http:", "https:", StringComparison.Ordinal);
+        }
+
         using CertificateFolder tls = new();
         void Issue(string name, TimeSpan life) =>
             tls.Write(name, tls.Issuer.Issue(name, ["127.0.0.1"], CertificateUse.Server | CertificateUse.Client, life));
@@ -82,28 +85,29 @@ internal sealed class SeededFaultsTests
                 tls["ca.crt"],
             ];
 
-        Array.ForEach(ward.Names, name => Issue(name, TimeSpan.FromDays(1)));
-        ward.Start("east", Peer("east"));
-        ward.Start("south", Peer("south"));
-        string[] secure = ["--listen-client-urls", "https://" + ward.Endpoint("west")];
-        ward.Start(
+        Array.ForEach(cluster.Names, name => Issue(name, TimeSpan.FromDays(1)));
+        cluster.Start("east", Peer("east"));
+        cluster.Start("south", Peer("south"));
+        string[] secure = ["--listen-client-urls", "https://" + cluster["west"].Endpoint];
+        cluster.Start(
             "west",
             [.. Peer("west"), .. secure, "--cert-file", tls["server.crt"], "--key-file", tls["server.key"]]
         );
-        await ward.UntilAsync(run => run.IsWell(3));
+        await cluster.DoctorUntilAsync(run => run.IsWell(3));
 
-        await ward.SeedAsync(() => Issue("south", TimeSpan.FromMinutes(15)), "certificate-expiring south");
-        await ward.SeedAsync(() => Issue("server", TimeSpan.FromMinutes(-10)), "certificate-invalid west");
-        await ward.SeedAsync(() => File.Copy(tls["east.key"], tls["server.key"], true), "certificate-unusable west");
+        await cluster.SeedAsync(() => Issue("south", TimeSpan.FromMinutes(15)), "certificate-expiring south");
+        await cluster.SeedAsync(() => Issue("server", TimeSpan.FromMinutes(-10)), "certificate-invalid west");
+        await cluster.SeedAsync(() => File.Copy(tls["east.key"], tls["server.key"], true), "certificate-unusable west");
         Issue("south", TimeSpan.FromDays(1));
 
         Dictionary<string, string> environment = new(WrongClock("+90s")) { ["DOTNET_GCHeapHardLimit"] = "C000000" };
-        await ward.SeedAsync(
+        await cluster.SeedAsync(
             () =>
             {
-                ward.Kill("south");
+                cluster["south"].Kill();
                 string[] odd = ["--election-timeout", "2s", "--preferred-datacenters", "mars"];
-                ward.Start("south", [.. Peer("south"), .. odd], environment, files: 1024);
+                (cluster["south"].Environment, cluster["south"].OpenFiles) = (environment, 1024);
+                cluster.Start("south", [.. Peer("south"), .. odd]);
             },
             "clock-offset south",
             "memory-low south",
@@ -111,7 +115,7 @@ internal sealed class SeededFaultsTests
             "settings-differ",
             "datacenter-unknown south"
         );
-        await ward.UntilAsync(run =>
+        await cluster.DoctorUntilAsync(run =>
             run.Findings.Where(one => one.StartsWith("clock", StringComparison.Ordinal))
                 .SequenceEqual(["clock-offset south"])
             && run.Run.Output.Contains("ahead of 2 other members", StringComparison.Ordinal)
@@ -121,78 +125,78 @@ internal sealed class SeededFaultsTests
     [Test]
     public async Task Faults_of_the_network()
     {
-        using Ward ward = new("http", "east@east", "west@west", "south@south");
+        using ProcessCluster cluster = new(["east@east", "west@west", "south@south"]);
         int[] behind = FreePorts.Take(2);
-        using Relay west = new($"127.0.0.1:{behind[0]}", ward.PeerPort("west"));
-        using Relay south = new($"127.0.0.1:{behind[1]}", ward.PeerPort("south"));
-        ward.Start("east", []);
-        ward.Start("west", ["--listen-peer-urls", $"http://127.0.0.1:{behind[0]}"]);
-        ward.Start("south", ["--listen-peer-urls", $"http://127.0.0.1:{behind[1]}"]);
-        await ward.UntilAsync(run => run.IsWell(3));
-        Dictionary<string, ulong> ids = ward.Last.Facts!.Members.ToDictionary(
+        using Relay west = new($"127.0.0.1:{behind[0]}", new Uri(cluster["west"].PeerUrl).Port);
+        using Relay south = new($"127.0.0.1:{behind[1]}", new Uri(cluster["south"].PeerUrl).Port);
+        cluster.Start("east");
+        cluster.Start("west", ["--listen-peer-urls", $"http://127.0.0.1:{behind[0]}"]);
+        cluster.Start("south", ["--listen-peer-urls", $"http://127.0.0.1:{behind[1]}"]);
+        DoctorRun well = await cluster.DoctorUntilAsync(run => run.IsWell(3));
+        Dictionary<string, ulong> ids = well.Facts!.Members.ToDictionary(
             member => member.Name,
             member => ulong.Parse(member.Id, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
         );
 
         // The doctor asks east, which is at neither end of this link.
-        await ward.SeedAsync(() => south.Delay(230), "link-slow south,west");
+        await cluster.SeedAsync(() => south.Delay(230), "link-slow south,west");
         south.Delay(0);
-        await ward.SeedAsync(() => south.Block(ids["west"], ids["south"]), "link-one-way south,west");
-        await ward.SeedAsync(() => west.Block(ids["south"], ids["west"]), "link-cut south,west");
+        await cluster.SeedAsync(() => south.Block(ids["west"], ids["south"]), "link-one-way south,west");
+        await cluster.SeedAsync(() => west.Block(ids["south"], ids["west"]), "link-cut south,west");
 
         // An endpoint at the cut does not reach the other end. A second endpoint fills that gap.
         await DoctorRun.UntilAsync(
             run => run.Examined == 2 && run.Names("not-examined south", "link-cut south,west"),
             "--endpoints",
-            ward.Endpoint("west")
+            cluster["west"].Endpoint
         );
         await DoctorRun.UntilAsync(
             run => run.Examined == 3,
             "--endpoints",
-            $"{ward.Endpoint("west")},{ward.Endpoint("south")}"
+            $"{cluster["west"].Endpoint},{cluster["south"].Endpoint}"
         );
         west.Unblock();
         south.Unblock();
-        await ward.UntilAsync(run => run.IsWell(3));
+        await cluster.DoctorUntilAsync(run => run.IsWell(3));
     }
 
     [Test]
     public async Task Faults_of_members_and_of_placement()
     {
-        using Ward ward = new("http", "east@east", "west@west", "south@south", "east2@east/standby");
+        using ProcessCluster cluster = new(["east@east", "west@west", "south@south", "east2@east/standby"]);
         string[] still = ["--autopilot-failover-delay", "0"];
-        ward.Start("east", still);
-        DoctorRun alone = await ward.UntilAsync(run => run.Names("not-ready"));
+        cluster.Start("east", still);
+        DoctorRun alone = await cluster.DoctorUntilAsync(run => run.Names("not-ready"));
         Assert.That(alone.Run.Code, Is.EqualTo(9));
-        Array.ForEach(ward.Names[1..], name => ward.Start(name, still));
-        await ward.UntilAsync(run => run.IsWell(4));
+        Array.ForEach(cluster.Names[1..], name => cluster.Start(name, still));
+        await cluster.DoctorUntilAsync(run => run.IsWell(4));
 
-        await ward.SeedAsync(() => ward.Signal("south", "STOP"), "member-down south");
+        await cluster.SeedAsync(() => cluster["south"].Pause(), "member-down south");
         await DoctorRun.UntilAsync(
             run => run.Examined == 3 && run.Names("endpoint-down", "member-down south") && run.Run.Code == 9,
             "--endpoints",
-            $"{ward.Endpoint("south")},{ward.Endpoint("west")}"
+            $"{cluster["south"].Endpoint},{cluster["west"].Endpoint}"
         );
-        ward.Signal("south", "CONT");
+        cluster["south"].Resume();
 
-        await ward.SeedAsync(
-            () => ward.LoomAsync("member", "promote", "east2", "--accept-risk", "a test"),
+        await cluster.SeedAsync(
+            () => cluster.LoomAsync("member", "promote", "east2", "--accept-risk", "a test"),
             "datacenter-fatal east,east2"
         );
         string[] ignoring =
         [
             "--endpoints",
-            ward.Endpoint("east"),
+            cluster["east"].Endpoint,
             "--ignore",
             string.Join(',', DoctorRun.OfThisMachine),
         ];
         await DoctorRun.UntilAsync(run => run.Run.Code == 8, ignoring);
         await DoctorRun.UntilAsync(run => run.Run.Code == 0, [.. ignoring, "--ignore", "datacenter-fatal"]);
 
-        await ward.SeedAsync(() => ward.Kill("west"), "member-down west");
-        await ward.SeedAsync(() => ward.Kill("south"), "member-unknown south", "no-quorum");
-        ward.KillAll();
-        DoctorRun none = await ward.UntilAsync(run => run.Names("endpoint-down"));
+        await cluster.SeedAsync(() => cluster["west"].Kill(), "member-down west");
+        await cluster.SeedAsync(() => cluster["south"].Kill(), "member-unknown south", "no-quorum");
+        cluster.KillAll();
+        DoctorRun none = await cluster.DoctorUntilAsync(run => run.Names("endpoint-down"));
         Assert.That((none.Run.Code, none.Examined), Is.EqualTo((6, 0)));
     }
 
@@ -205,9 +209,9 @@ internal sealed class SeededFaultsTests
         }
 
         Interop.Require("etcdctl");
-        using Ward ward = new("http");
+        using ProcessCluster cluster = new([]);
         string[] open = ["--listen-client-urls", "http://0.0.0.0:2379", "--listen-peer-urls", "http://0.0.0.0:2380"];
-        using ServeProcess node = new(ward.Root, [.. open, "--bcrypt-cost", "4"], ownNetwork: true);
+        using WatchedProcess node = NodeProgram.Serve(cluster.Root, [.. open, "--bcrypt-cost", "4"], ownNetwork: true);
         await node.WaitUntilReadyAsync();
         Task<DoctorRun> AskAsync(params string[] more)
         {
@@ -229,11 +233,11 @@ internal sealed class SeededFaultsTests
     }
 
     /// <summary>Puts small values until the data has this size, or a put is refused for the quota.</summary>
-    private static Task<long> FillAsync(Ward ward, long bytes) =>
+    private static Task<long> FillAsync(ProcessCluster cluster, long bytes) =>
         Wait.UntilAsync(
             async () =>
             {
-                string[] east = ["--endpoints", ward.Endpoint("east")];
+                string[] east = ["--endpoints", cluster["east"].Endpoint];
                 CommandRun put = await CommandRun.OfAsync([
                     "put",
                     Guid.NewGuid().ToString(),

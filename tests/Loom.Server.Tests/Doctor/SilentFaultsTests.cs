@@ -1,4 +1,4 @@
-using Loom.Server.Tests.Cli;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Doctor;
@@ -11,24 +11,24 @@ internal sealed class SilentFaultsTests
     [Test]
     public async Task Backups_into_a_share_that_is_not_mounted_fail_and_doctor_and_status_say_so()
     {
-        using Ward ward = new("http", "east@east");
-        string share = Path.Combine(ward.Root, "share", "mounted");
-        ward.Start("east", ["--backup-schedule", "1s", "--backup-dir", Path.Combine(share, "loom")]);
+        using ProcessCluster cluster = new(["east@east"]);
+        string share = Path.Combine(cluster.Root, "share", "mounted");
+        cluster.Start("east", ["--backup-schedule", "1s", "--backup-dir", Path.Combine(share, "loom")]);
 
-        await ward.UntilAsync(run => run.Names("backup-fails east"));
-        CommandRun status = await CommandRun.OfAsync("status", "--endpoints", ward.Endpoint("east"));
+        await cluster.DoctorUntilAsync(run => run.Names("backup-fails east"));
+        CommandRun status = await CommandRun.OfAsync("status", "--endpoints", cluster["east"].Endpoint);
         Assert.That(status.Output, Does.Contain($"The folder {share} does not exist"));
         Assert.That((status.Code, Directory.Exists(Path.GetDirectoryName(share))), Is.EqualTo((8, false)));
 
         Directory.CreateDirectory(share);
-        await ward.LoomAsync("status");
+        await cluster.LoomAsync("status");
     }
 
     [Test]
     public async Task A_disk_without_inodes_is_full()
     {
-        using Ward ward = new("http", "east@east");
-        string mounted = Directory.CreateDirectory(Path.Combine(ward.Root, "disk")).FullName;
+        using ProcessCluster cluster = new(["east@east"]);
+        string mounted = Directory.CreateDirectory(Path.Combine(cluster.Root, "disk")).FullName;
         if (
             Interop.Run("mount", ["-t", "tmpfs", "-o", "size=2g,nr_inodes=500", "none", mounted], mayFail: true) is
             { Length: > 0 } refusal
@@ -39,15 +39,15 @@ internal sealed class SilentFaultsTests
 
         try
         {
-            ward.Start("east", ["--data-dir", Path.Combine(mounted, "data")]);
-            await ward.SeedAsync(
+            cluster.Start("east", ["--data-dir", Path.Combine(mounted, "data")]);
+            await cluster.SeedAsync(
                 () => Interop.Run("sh", ["-c", $"cd '{mounted}' && seq 500 | xargs touch"], mayFail: true),
                 "disk-full east"
             );
         }
         finally
         {
-            ward.KillAll();
+            cluster.KillAll();
             Interop.Run("umount", ["-l", mounted]);
         }
     }
@@ -55,13 +55,15 @@ internal sealed class SilentFaultsTests
     [Test]
     public async Task A_bug_report_without_any_member_is_no_success()
     {
-        using Ward ward = new("http", "east@east", "west@west", "south@south");
-        ward.Start("east", []);
-        await ward.UntilAsync(run => run.Names("not-ready"));
-        string[] east = ["--endpoints", ward.Endpoint("east"), "--user", "root:secret"];
+        using ProcessCluster cluster = new(["east@east", "west@west", "south@south"]);
+        cluster.Start("east");
+        await cluster.DoctorUntilAsync(run => run.Names("not-ready"));
+        string[] east = ["--endpoints", cluster["east"].Endpoint, "--user", "root:secret"];
 
         Assert.That(
-            (await CommandRun.OfAsync(["debug", "collect", "--file", Path.Combine(ward.Root, "report"), .. east])).Code,
+            (
+                await CommandRun.OfAsync(["debug", "collect", "--file", Path.Combine(cluster.Root, "report"), .. east])
+            ).Code,
             Is.EqualTo(9)
         );
         Assert.That(

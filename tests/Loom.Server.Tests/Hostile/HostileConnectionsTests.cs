@@ -4,7 +4,8 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hostile;
 
@@ -50,7 +51,7 @@ internal sealed class HostileConnectionsTests
             );
         }
 
-        await UntilAsync(() => node.Store.Status.Watches == 0);
+        await Wait.UntilAsync(() => node.Store.Status.Watches == 0);
         await ServesAsync(node);
     }
 
@@ -143,7 +144,7 @@ internal sealed class HostileConnectionsTests
         await client.OpenCallAsync("/etcdserverpb.Watch/Watch");
         await Task.Delay(200);
         await client.CloseAsync();
-        await UntilAsync(() => node.Server.Connections.Open == 0);
+        await Wait.UntilAsync(() => node.Server.Connections.Open == 0);
     }
 
     /// <summary>
@@ -185,7 +186,7 @@ internal sealed class HostileConnectionsTests
 
         // Over HTTP/2 only the stream ends. What is left are the connections of both watches and of the node's own
         // client.
-        await UntilAsync(() => node.Server.Connections.Open == 3 && node.Store.Status.Watches == 1);
+        await Wait.UntilAsync(() => node.Server.Connections.Open == 3 && node.Store.Status.Watches == 1);
         await node.Kv.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("quiet") });
         Assert.That(await quiet.ResponseStream.MoveNext(CancellationToken.None));
         Assert.That(quiet.ResponseStream.Current.Events, Has.Count.EqualTo(1));
@@ -214,13 +215,12 @@ internal sealed class HostileConnectionsTests
             new RangeRequest { Key = ByteString.CopyFromUtf8("k") }.ToByteArray()
         );
         Task<string> end = client.EndOfAsync(still);
-        for (int i = 0; i < 600 && !end.IsCompleted; i++)
+        await Wait.UntilAsync(async () =>
         {
             await client.GetVersionAsync("x");
             await Task.Delay(100);
-        }
-
-        Assert.That(end.IsCompleted);
+            return end.IsCompleted;
+        });
         Assert.That(await end, Does.StartWith("reset"));
     }
 
@@ -260,15 +260,5 @@ internal sealed class HostileConnectionsTests
         );
         Assert.That(await watch.ResponseStream.MoveNext(CancellationToken.None));
         return watch;
-    }
-
-    private static async Task UntilAsync(Func<bool> condition, int seconds = 60)
-    {
-        for (int i = 0; i < 20 * seconds && !condition(); i++)
-        {
-            await Task.Delay(50);
-        }
-
-        Assert.That(condition());
     }
 }

@@ -6,7 +6,7 @@ using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
 using Loom.Server.Hosting;
-using Loom.Server.Tests.Cli;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;

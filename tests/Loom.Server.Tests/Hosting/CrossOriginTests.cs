@@ -1,4 +1,5 @@
 using System.Net;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Hosting;
 

@@ -1,4 +1,4 @@
-using Loom.Server.Tests.Tls;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
@@ -18,7 +18,7 @@ internal sealed class KubeadmTests
         string client = $"127.0.0.1:{FreePorts.Take()}",
             peer = $"127.0.0.1:{FreePorts.Take()}",
             metrics = $"127.0.0.1:{FreePorts.Take()}";
-        using ServeProcess serve = new(
+        using WatchedProcess serve = NodeProgram.Serve(
             Path.GetDirectoryName(folder["ca.crt"])!,
             [
                 $"--advertise-client-urls=https://{client}",
@@ -55,6 +55,6 @@ internal sealed class KubeadmTests
         Assert.That(Status("/v3/kv/range"), Is.EqualTo("404"), "keys are behind the certificate");
         Assert.That(Status("/lb/write"), Is.EqualTo("404"));
         Assert.That(serve.Error, Does.Not.Contain("not in force").And.Not.Contain("can read and change"));
-        serve.Signal("KILL");
+        serve.Kill();
     }
 }

@@ -5,6 +5,7 @@ using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 

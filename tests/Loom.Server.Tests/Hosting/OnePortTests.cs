@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Hosting;
 using Loom.Store.Options;
+using Loom.TestNodes;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Tests.Hosting;

@@ -32,7 +32,7 @@ internal sealed class OpenFilesTests
     public async Task More_connections_than_files_do_not_end_the_node(bool silent)
     {
         int port = FreePorts.Take();
-        using ServeProcess serve = new(
+        using WatchedProcess serve = NodeProgram.Serve(
             directory,
             ["--listen-client-urls", $"http://127.0.0.1:{port}"],
             openFiles: Limit
@@ -70,8 +70,7 @@ internal sealed class OpenFilesTests
             held.ForEach(socket => socket.Dispose());
         }
 
-        serve.Signal("TERM");
-        Assert.That(await serve.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.Zero);
+        Assert.That(await serve.TerminateAsync(), Is.Zero);
     }
 
     /// <summary>From an address of its own, which stands for another machine.</summary>

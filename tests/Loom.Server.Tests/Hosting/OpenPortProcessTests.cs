@@ -24,19 +24,17 @@ internal sealed class OpenPortProcessTests
     public async Task An_open_client_port_is_told_until_there_are_users()
     {
         RequireNetworks();
-        using (ServeProcess open = Start("--bcrypt-cost", "4"))
+        using (WatchedProcess open = Start("--bcrypt-cost", "4"))
         {
             await open.WaitUntilSaysAsync("loom: warning: any program that reaches http://0.0.0.0:2379 " + Warning);
             open.RunBeside("etcdctl", "user", "add", "root:secret");
             open.RunBeside("etcdctl", "auth", "enable");
-            open.Signal("TERM");
-            await open.WaitForExitAsync(TimeSpan.FromSeconds(60));
+            await open.TerminateAsync();
         }
 
-        using ServeProcess again = Start();
+        using WatchedProcess again = Start();
         await again.WaitUntilReadyAsync();
-        again.Signal("TERM");
-        await again.WaitForExitAsync(TimeSpan.FromSeconds(60));
+        await again.TerminateAsync();
         Assert.That(again.Error, Does.Not.Contain(Warning));
     }
 
@@ -44,7 +42,7 @@ internal sealed class OpenPortProcessTests
     public async Task An_open_port_for_members_is_told()
     {
         RequireNetworks();
-        using ServeProcess open = Start(
+        using WatchedProcess open = Start(
             "--name",
             "a",
             "--initial-cluster",
@@ -53,7 +51,7 @@ internal sealed class OpenPortProcessTests
             "http://0.0.0.0:2380"
         );
         await open.WaitUntilSaysAsync("Any program that reaches http://0.0.0.0:2380 can pose as a member");
-        open.Signal("KILL");
+        open.Kill();
     }
 
     [TestCase("http://127.0.0.1:2379", false, false, false)]
@@ -75,8 +73,8 @@ internal sealed class OpenPortProcessTests
             told ? Does.Contain(url) : Is.Null
         );
 
-    private ServeProcess Start(params string[] more) =>
-        new(directory, ["--listen-client-urls", "http://0.0.0.0:2379", .. more], ownNetwork: true);
+    private WatchedProcess Start(params string[] more) =>
+        NodeProgram.Serve(directory, ["--listen-client-urls", "http://0.0.0.0:2379", .. more], ownNetwork: true);
 
     private static void RequireNetworks()
     {

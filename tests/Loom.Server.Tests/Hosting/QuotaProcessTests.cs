@@ -34,7 +34,7 @@ internal sealed class QuotaProcessTests
             ["ETCD_LISTEN_CLIENT_URLS"] = url,
             ["ETCD_QUOTA_BACKEND_BYTES"] = "300000",
         };
-        using ServeProcess serve = new(directory, [], environment);
+        using WatchedProcess serve = NodeProgram.Serve(directory, [], environment);
         await serve.WaitUntilReadyAsync();
         string Ctl(bool mayFail, params string[] arguments) =>
             Interop.Run("etcdctl", ["--endpoints", endpoint, .. arguments], mayFail: mayFail);

@@ -15,6 +15,12 @@ internal sealed class ServeProcessTests
     private static readonly ByteString Key = ByteString.CopyFromUtf8("k");
     private string directory = "";
 
+    /// <summary>A shell without job control starts a background job with SIGINT ignored, and its children inherit that.</summary>
+    private static bool InterruptIsIgnored =>
+        File.ReadLines("/proc/self/status").FirstOrDefault(l => l.StartsWith("SigIgn:", StringComparison.Ordinal))
+            is { } line
+        && (Convert.ToUInt64(line["SigIgn:".Length..].Trim(), 16) & 2) != 0;
+
     [SetUp]
     public void MakeDirectory() => directory = Directory.CreateTempSubdirectory("loom-serve-").FullName;
 
@@ -46,7 +52,7 @@ internal sealed class ServeProcessTests
             ["ETCD_LOG_OUTPUT"] = "stderr",
         };
         long revision;
-        using (ServeProcess serve = new(directory, [], environment))
+        using (WatchedProcess serve = NodeProgram.Serve(directory, [], environment))
         {
             await serve.WaitUntilReadyAsync();
             Assert.That(
@@ -62,19 +68,22 @@ internal sealed class ServeProcessTests
             )
                 .Header
                 .Revision;
-            serve.Signal("TERM");
-            Assert.That(await serve.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.Zero);
+            Assert.That(await serve.TerminateAsync(), Is.Zero);
             Assert.That(serve.Error, Does.EndWith("loom: stopped\n"));
         }
 
-        using (ServeProcess again = new(directory, [], environment))
+        using (WatchedProcess again = NodeProgram.Serve(directory, [], environment))
         {
             await again.WaitUntilReadyAsync();
             using GrpcChannel channel = GrpcChannel.ForAddress(url);
             RangeResponse range = await new KV.KVClient(channel).RangeAsync(new RangeRequest { Key = Key });
             Assert.That((range.Kvs.Single().Value.ToStringUtf8(), range.Header.Revision), Is.EqualTo(("v", revision)));
-            again.Signal(ServeProcess.InterruptIsIgnored ? "TERM" : "INT");
-            Assert.That(await again.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.Zero);
+            if (!InterruptIsIgnored)
+            {
+                again.Interrupt();
+            }
+
+            Assert.That(await (InterruptIsIgnored ? again.TerminateAsync() : again.WaitForExitAsync()), Is.Zero);
         }
     }
 
@@ -82,11 +91,11 @@ internal sealed class ServeProcessTests
     public async Task A_port_or_directory_in_use_is_one_sentence_with_its_fix()
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
-        using ServeProcess first = new(directory, ["--listen-client-urls", url]);
+        using WatchedProcess first = NodeProgram.Serve(directory, ["--listen-client-urls", url]);
         await first.WaitUntilReadyAsync();
-        using (ServeProcess port = new(directory, ["--listen-client-urls", url, "--data-dir", "other"]))
+        using (WatchedProcess port = NodeProgram.Serve(directory, ["--listen-client-urls", url, "--data-dir", "other"]))
         {
-            Assert.That(await port.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.EqualTo(1));
+            Assert.That(await port.WaitForExitAsync(), Is.EqualTo(1));
             Assert.That(port.Error, Does.StartWith($"error: cannot listen on {url}: the port is in use\nhint: "));
             Assert.That(
                 Directory.Exists(Path.Combine(directory, "other")),
@@ -95,13 +104,13 @@ internal sealed class ServeProcessTests
             );
         }
 
-        using (ServeProcess data = new(directory, ["--listen-client-urls", "http://127.0.0.1:0"]))
+        using (WatchedProcess data = NodeProgram.Serve(directory, ["--listen-client-urls", "http://127.0.0.1:0"]))
         {
-            Assert.That(await data.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.EqualTo(1));
+            Assert.That(await data.WaitForExitAsync(), Is.EqualTo(1));
             Assert.That(data.Error, Does.StartWith("error LOOM1019: ").And.Contains("already in use"));
         }
 
-        first.Signal("KILL");
+        first.Kill();
     }
 
     /// <summary>
@@ -112,14 +121,17 @@ internal sealed class ServeProcessTests
     public async Task The_web_host_neither_reads_nor_watches_the_working_directory()
     {
         await File.WriteAllTextAsync(Path.Combine(directory, "appsettings.json"), "no JSON");
-        using ServeProcess serve = new(
+        using WatchedProcess serve = NodeProgram.Serve(
             directory,
             ["--listen-client-urls", "http://127.0.0.1:0"],
             new Dictionary<string, string> { ["ASPNETCORE_URLS"] = "http://127.0.0.1:1" }
         );
         await serve.WaitUntilReadyAsync();
-        Assert.That(serve.WatchedPaths, Is.Zero);
-        serve.Signal("KILL");
+        Assert.That(
+            Directory.EnumerateFiles($"/proc/{serve.Id}/fdinfo").SelectMany(File.ReadLines),
+            Has.None.StartsWith("inotify ")
+        );
+        serve.Kill();
     }
 
     /// <summary>
@@ -134,7 +146,10 @@ internal sealed class ServeProcessTests
         string restored = Directory.CreateDirectory(Path.Combine(directory, "restored"), (UnixFileMode)0x1ED).FullName;
         string endpoint = $"https://127.0.0.1:{FreePorts.Take()}",
             backup = Path.Combine(directory, "backup");
-        using ServeProcess serve = new(directory, ["--listen-client-urls", endpoint, "--auto-tls", "--data-dir", data]);
+        using WatchedProcess serve = NodeProgram.Serve(
+            directory,
+            ["--listen-client-urls", endpoint, "--auto-tls", "--data-dir", data]
+        );
         await serve.WaitUntilReadyAsync();
         string[] loom = NodeProgram.Command(NodeProgram.Today);
         Interop.Run(
@@ -153,17 +168,19 @@ internal sealed class ServeProcessTests
         ];
         Assert.That(written, Has.Length.GreaterThan(10));
         Assert.That(written.Where(path => (File.GetUnixFileMode(path) & others) != 0), Is.Empty);
-        serve.Signal("TERM");
-        await serve.WaitForExitAsync(TimeSpan.FromSeconds(60));
+        await serve.TerminateAsync();
     }
 
     [Test]
     public async Task A_node_ends_with_its_standard_input_where_asked_to()
     {
-        using ServeProcess serve = new(directory, ["--listen-client-urls", "http://127.0.0.1:0", "--exit-with-stdin"]);
+        using WatchedProcess serve = NodeProgram.Serve(
+            directory,
+            ["--listen-client-urls", "http://127.0.0.1:0", "--exit-with-stdin"]
+        );
         await serve.WaitUntilReadyAsync();
         serve.CloseInput();
-        Assert.That(await serve.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.Zero);
+        Assert.That(await serve.WaitForExitAsync(), Is.Zero);
     }
 
     [TestCase("--nmae x", 2, "error: unknown setting --nmae\nhint: did you mean --name?\n")]
@@ -174,8 +191,8 @@ internal sealed class ServeProcessTests
     )]
     public async Task Settings_that_cannot_work_end_the_process(string line, int code, string error)
     {
-        using ServeProcess serve = new(directory, line.Split(' '));
-        Assert.That(await serve.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.EqualTo(code));
+        using WatchedProcess serve = NodeProgram.Serve(directory, line.Split(' '));
+        Assert.That(await serve.WaitForExitAsync(), Is.EqualTo(code));
         Assert.That(serve.Error, Does.StartWith(error));
     }
 }

@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Tests.Tls;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Hosting;
 

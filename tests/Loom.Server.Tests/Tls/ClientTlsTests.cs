@@ -4,9 +4,9 @@ using System.Net.Sockets;
 using Loom.Server.Certificates;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
 using Loom.Store;
+using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Tls;
 

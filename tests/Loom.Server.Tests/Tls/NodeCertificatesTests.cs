@@ -4,6 +4,7 @@ using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
 using Loom.Store.Options;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Tls;
 

@@ -2,8 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Loom.Server.Certificates;
 using Loom.Server.Errors;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Tls;

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using Loom.Raft;
 using Loom.Raft.Tls;
 using Loom.Server.Certificates;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Tls;
 

@@ -8,9 +8,8 @@ using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Certificates;
 using Loom.Server.Cli.Client;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
 using Loom.Store.Diagnostics;
+using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 

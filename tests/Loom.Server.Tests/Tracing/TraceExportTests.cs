@@ -6,8 +6,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Tests.Cli;
-using Loom.Server.Tests.Hosting;
+using Loom.TestNodes;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Tracing;
@@ -40,23 +39,17 @@ internal sealed class TraceExportTests
     {
         await using OtlpReceiver collector = new(grpc: true);
         await collector.StartAsync();
-        using ProcessCluster cluster = new(directory, ["east1@east", "west1@west", "south1@south"]);
-        foreach (string name in cluster.Names)
-        {
-            cluster.Serve(
-                name,
-                "--experimental-enable-distributed-tracing",
-                $"--experimental-distributed-tracing-address=127.0.0.1:{collector.Port}",
-                "--election-timeout=3000",
-                "--test-peer-delay=east=200,west=200,south=200"
-            );
-        }
-
-        await cluster.WaitUntilReadyAsync();
+        using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south"], directory);
+        await cluster.StartAsync(
+            "--experimental-enable-distributed-tracing",
+            $"--experimental-distributed-tracing-address=127.0.0.1:{collector.Port}",
+            "--election-timeout=3000",
+            "--test-peer-delay=east=200,west=200,south=200"
+        );
 
         // On every member, so that a follower is among them.
         string[] traces = [.. cluster.Names.Select(_ => NewTrace())];
-        await Task.WhenAll(cluster.Names.Select((name, i) => PutAsync(cluster.Channel(name), traces[i])));
+        await Task.WhenAll(cluster.Names.Select((name, i) => PutAsync(cluster[name].Channel, traces[i])));
         foreach ((string name, string trace) in cluster.Names.Zip(traces))
         {
             ReceivedSpan[] spans = await collector.TraceAsync(trace, [Put, "loom.write", .. Datacenters]);
@@ -81,11 +74,11 @@ internal sealed class TraceExportTests
     public async Task The_gateway_continues_a_trace_and_variables_alone_turn_the_export_on()
     {
         await using OtlpReceiver collector = new(grpc: false);
-        (ServeProcess started, string url) = await ServeAsync(
+        (WatchedProcess started, string url) = await ServeAsync(
             new() { ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf", ["OTEL_SERVICE_NAME"] = "settings" },
             collector.Port
         );
-        using ServeProcess node = started;
+        using WatchedProcess node = started;
 
         // The collector is not there yet.
         await PostAsync(url, $"00-{NewTrace()}-{ClientSpan}-01");
@@ -113,7 +106,7 @@ internal sealed class TraceExportTests
         silent.Start();
 
         // The export would wait for an hour, and the queue is full at once.
-        (ServeProcess started, string url) = await ServeAsync(
+        (WatchedProcess started, string url) = await ServeAsync(
             new()
             {
                 ["OTEL_TRACES_SAMPLER"] = "always_on",
@@ -123,24 +116,23 @@ internal sealed class TraceExportTests
             },
             ((IPEndPoint)silent.LocalEndpoint).Port
         );
-        using ServeProcess node = started;
+        using WatchedProcess node = started;
         using GrpcChannel channel = GrpcChannel.ForAddress(url);
         await PutAsync(channel, null);
         using Socket export = await silent.AcceptSocketAsync().WaitAsync(TimeSpan.FromSeconds(60));
 
         await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => PutAsync(channel, null)));
 
-        node.Signal("TERM");
-        Assert.That(await node.WaitForExitAsync(TimeSpan.FromSeconds(60)), Is.Zero);
+        Assert.That(await node.TerminateAsync(), Is.Zero);
     }
 
     private static async Task WhyNamesTheLinkAsync(ProcessCluster cluster)
     {
-        string[] why = ["why", "--endpoints", cluster.Endpoint("east1"), "--timeout", "60s", "--limit", "100"];
+        string[] why = ["why", "--endpoints", cluster["east1"].Endpoint, "--timeout", "60s", "--limit", "100"];
         CommandRun text = await Wait.UntilAsync(
             async () =>
             {
-                await PutAsync(cluster.Channel("west1"), null);
+                await PutAsync(cluster["west1"].Channel, null);
                 return await CommandRun.OfAsync([.. why, "-o", "table", "--since", "2m"]);
             },
             run =>
@@ -164,12 +156,15 @@ internal sealed class TraceExportTests
         }
     }
 
-    private async Task<(ServeProcess Node, string Url)> ServeAsync(Dictionary<string, string> variables, int collector)
+    private async Task<(WatchedProcess Node, string Url)> ServeAsync(
+        Dictionary<string, string> variables,
+        int collector
+    )
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         variables["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"http://127.0.0.1:{collector}";
         variables["OTEL_BSP_SCHEDULE_DELAY"] = "50";
-        ServeProcess node = new(
+        WatchedProcess node = NodeProgram.Serve(
             directory,
             ["--listen-client-urls", url, "--election-timeout=10000", "--exit-with-stdin"],
             variables

@@ -1,7 +1,7 @@
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
-using Loom.Server.Tests.Cli;
 using Loom.Store.Options;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Tracing;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Loom.Store.Mvcc;
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
@@ -330,7 +331,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
-    public void A_reader_that_the_disk_holds_up_keeps_the_memory_that_it_reads()
+    public async Task A_reader_that_the_disk_holds_up_keeps_the_memory_that_it_reads()
     {
         FasterRecordStore store = OpenWithColdRecords(null);
         using ManualResetEventSlim disk = new();
@@ -345,12 +346,11 @@ public sealed class FasterRecordStoreTests
             TaskCreationOptions.LongRunning
         );
         entered.Wait();
-        long start = Environment.TickCount64;
-        store.Dispose();
-        Assert.That(Environment.TickCount64 - start, Is.LessThan(30_000), "closing is bounded (N5)");
+
+        // Closing is bounded (N5): it ends while the disk still holds the reader.
+        await Task.Run(store.Dispose).WaitAsync(Wait.Timeout);
         disk.Set();
-        Assert.That(read.Wait(60_000), Is.True);
-        Assert.That(read.Result, Is.EqualTo(Value(Key(1))));
+        Assert.That(await read.WaitAsync(Wait.Timeout), Is.EqualTo(Value(Key(1))));
     }
 
     [Test]

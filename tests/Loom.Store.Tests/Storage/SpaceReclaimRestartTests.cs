@@ -1,3 +1,4 @@
+using Loom.Store.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -133,14 +134,23 @@ internal sealed class SpaceReclaimRestartTests
     }
 
     [Test]
-    public void A_store_that_is_giving_space_back_closes_at_once()
+    public async Task A_store_that_is_giving_space_back_closes_at_once()
     {
+        // A close that waited for its timeout would outlast the test.
+        RecordStoreOptions options = new()
+        {
+            IndexBytes = CheckpointDirectory.Small.IndexBytes,
+            MemoryBytes = CheckpointDirectory.Small.MemoryBytes,
+            PageBytes = CheckpointDirectory.Small.PageBytes,
+            SegmentBytes = CheckpointDirectory.Small.SegmentBytes,
+            CloseMilliseconds = 2 * (int)Wait.Timeout.TotalMilliseconds,
+        };
         int times = TestRun.IsThorough ? 5 : 2;
         for (int i = 0; i < times; i++)
         {
             string path = Path.Combine(root, $"{i}");
             List<string> responses;
-            using (CheckpointDirectory live = new(path))
+            using (CheckpointDirectory live = new(path, options: options))
             {
                 live.Overwrite(keys: 2_000, rounds: 8, bytes: 1_000);
                 live.Compact(live.Machine.Revision);
@@ -148,12 +158,7 @@ internal sealed class SpaceReclaimRestartTests
                 responses = live.Answers();
                 live.Settle();
                 Thread.Sleep(i * 28 / (times - 1));
-                long began = Environment.TickCount64;
-                live.Dispose();
-                Assert.That(
-                    Environment.TickCount64 - began,
-                    Is.LessThan(CheckpointDirectory.Small.CloseMilliseconds / 2)
-                );
+                await Task.Run(live.Dispose).WaitAsync(Wait.Timeout);
                 Assert.That(live.Fault, Is.Null);
             }
 

@@ -21,27 +21,25 @@ internal sealed class GuardTests : BrowserTest
     [Test]
     public async Task A_node_does_so_too_although_its_api_is_open_to_every_origin()
     {
-        (LoomProcess node, string url) = await LoomProcess.ServeAsync("--cors=*", "--host-whitelist=*,known.test");
-        using (node)
-        {
-            await CheckGuardAsync(url + "/loom");
-        }
+        using ProcessCluster node = new(["default"]);
+        await node.StartAsync("--cors=*", "--host-whitelist=*,known.test");
+        string url = node.Members[0].ClientUrl;
+        await CheckGuardAsync(url + "/loom");
     }
 
     [Test]
     public async Task The_page_can_be_turned_off()
     {
         await using Fleet fleet = await new Fleet { Page = page => page.Enabled = false }.StartAsync("east1");
-        (LoomProcess node, string url) = await LoomProcess.ServeAsync("--enable-dashboard=false");
-        using (node)
+        using ProcessCluster node = new(["default"]);
+        await node.StartAsync("--enable-dashboard=false");
+        string url = node.Members[0].ClientUrl;
+        foreach (string page in (string[])[fleet.Url("east1"), url + "/loom"])
         {
-            foreach (string page in (string[])[fleet.Url("east1"), url + "/loom"])
-            {
-                using Calls calls = new(page);
-                using HttpResponseMessage document = await calls.SendAsync(HttpMethod.Get, "");
-                Assert.That(document.StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
-                Assert.That(await calls.StatusAsync("keys"), Is.Not.EqualTo(HttpStatusCode.OK));
-            }
+            using Calls calls = new(page);
+            using HttpResponseMessage document = await calls.SendAsync(HttpMethod.Get, "");
+            Assert.That(document.StatusCode, Is.EqualTo(HttpStatusCode.NotFound));
+            Assert.That(await calls.StatusAsync("keys"), Is.Not.EqualTo(HttpStatusCode.OK));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Loom.Page.Tests.Support;
+using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;
 
@@ -12,8 +13,10 @@ internal sealed class NodeTests : BrowserTest
     [Test]
     public async Task The_first_view_has_at_most_100_KB_and_every_view_is_served()
     {
-        (LoomProcess node, string url) = await LoomProcess.ServeAsync();
-        using LoomProcess running = node;
+        using ProcessCluster node = new(["default"]);
+        await node.StartAsync();
+        string url = node.Members[0].ClientUrl;
+
         using Calls gateway = new(url);
         (await gateway.SendAsync(HttpMethod.Post, "/v3/kv/put", """{"key":"aw==","value":"dg=="}""")).Dispose();
         ConcurrentQueue<IRequest> requests = [];

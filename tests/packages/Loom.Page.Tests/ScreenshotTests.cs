@@ -14,8 +14,16 @@ internal sealed class ScreenshotTests : BrowserTest
     [Explicit("writes the pictures in docs/images")]
     public async Task The_demo_is_photographed()
     {
-        using LoomProcess demo = new("demo", "--seconds", "150", "--wan", "20,40,60");
-        string url = Regex.Match(await demo.LineAsync("in a browser"), @"http\S+").Value;
+        using WatchedProcess demo = new();
+        demo.Start(
+            NodeProgram.StartInfo(
+                NodeProgram.Command(NodeProgram.Today, "demo", "--seconds", "150", "--wan", "20,40,60")
+            )
+        );
+        string? Invitation() =>
+            demo.Lines.FirstOrDefault(line => line.Contains("in a browser", StringComparison.Ordinal));
+        await Wait.UntilAsync(() => Invitation() is not null, () => demo.Tail());
+        string url = Regex.Match(Invitation()!, @"http\S+").Value;
         await Tab.GotoAsync(url);
         await Task.Delay(TimeSpan.FromSeconds(38));
         await ShootAsync("page");
@@ -61,6 +69,9 @@ internal sealed class ScreenshotTests : BrowserTest
         await Button("Dry run").ClickAsync();
         await Expect(Button("Apply")).ToBeVisibleAsync();
         await ShootAsync("page-dry-run");
+
+        // The demo then stops its members and deletes their directories.
+        await demo.TerminateAsync();
     }
 
     private Task<byte[]> ShootAsync(string name) =>

@@ -1,0 +1,40 @@
+using Loom.TestNodes;
+using Loom.TestSupport;
+
+namespace Loom.AspNetCore.Tests.Etcd.Gateway;
+
+/// <summary>
+/// Goal: the gateway answers as etcd's, byte for byte. Method: the requests of <see cref="GatewayScript"/> on a new,
+/// empty store; etcd's responses are recorded in Transcripts/gateway.txt, and where etcd is installed and there is time
+/// the record itself is checked against it. LOOM_RECORD=DIRECTORY writes a new one.
+/// </summary>
+[TestFixture]
+internal sealed class GatewayTranscriptTests
+{
+    [Test]
+    public async Task The_gateway_answers_as_recorded_from_etcd()
+    {
+        await using ServedNode node = await ServedNode.StartAsync();
+        TranscriptTests.Compare(
+            await GatewayTranscript.RecordAsync(node.Endpoint, GatewayScript.Requests()),
+            TranscriptTests.Recorded("gateway")
+        );
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task Etcd_s_gateway_answers_as_recorded()
+    {
+        string? directory = TranscriptTests.RecordDirectory();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        string now = await GatewayTranscript.RecordAsync(etcd.Endpoint, GatewayScript.Requests());
+        if (directory is not null)
+        {
+            await File.WriteAllTextAsync(Path.Combine(directory, "gateway.txt"), now);
+            await TestContext.Out.WriteLineAsync($"recorded to {directory}/gateway.txt");
+            return;
+        }
+
+        TranscriptTests.Compare(now, TranscriptTests.Recorded("gateway"));
+    }
+}

@@ -1,0 +1,147 @@
+using System.Buffers.Binary;
+using System.IO.Pipelines;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.AspNetCore.Tests.Etcd;
+
+/// <summary>
+/// Goal: all requests that are being read have a bound in bytes together, and small ones never wait for it.
+/// </summary>
+[TestFixture]
+internal sealed class MeasuredRequestsTests
+{
+    private const int Large = 1_000_000;
+
+    private static readonly MessageShape Shape = MessageShape.Of(PutRequest.Descriptor);
+
+    private readonly MemoryBudget bytes = new(3 * Large / 2);
+    private readonly Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 0));
+
+    [Test]
+    public async Task A_large_request_takes_room_until_it_is_read()
+    {
+        MeasuredRequests first = Requests(pipe),
+            second = Requests(new Pipe(new PipeOptions(pauseWriterThreshold: 0)), out Pipe other);
+        await pipe.Writer.WriteAsync(Frame(Large));
+        ReadResult read = await first.ReadAsync();
+        Assert.That(bytes.Taken, Is.GreaterThan(Large));
+
+        await other.Writer.WriteAsync(Frame(Large));
+        RpcException refused = (await Assert.ThrowsAsync<RpcException>(async () => await second.ReadAsync()))!;
+        Assert.That(
+            (refused.StatusCode, refused.Status.Detail),
+            Is.EqualTo((StatusCode.ResourceExhausted, "etcdserver: too many requests"))
+        );
+        MeasuredRequests third = Requests(new Pipe(), out Pipe small);
+        await small.Writer.WriteAsync(Frame(500));
+        Assert.That((await third.ReadAsync()).Buffer.Length, Is.GreaterThan(500));
+
+        first.AdvanceTo(read.Buffer.End);
+        Assert.That(bytes.Taken, Is.Zero);
+    }
+
+    [Test]
+    public void The_slow_requests_of_one_connection_leave_room_for_those_of_another()
+    {
+        RequestBudget budget = RequestBudget.For(new EtcdLimits());
+        bool TryHold(string connection)
+        {
+            long held = 0;
+            return budget
+                .Of(new Microsoft.AspNetCore.Http.DefaultHttpContext { Connection = { Id = connection } })
+                .TryGrow(ref held, Large, 1);
+        }
+
+        while (TryHold("slow")) { }
+
+        Assert.That(TryHold("another"));
+    }
+
+    [Test]
+    public async Task A_byte_now_and_then_holds_no_room()
+    {
+        MeasuredRequests requests = Requests(pipe);
+        byte[] frame = Frame(Large);
+        await pipe.Writer.WriteAsync(frame.AsMemory(0, Large / 2));
+        Task reading = Task.Run(async () =>
+        {
+            while (true)
+            {
+                ReadResult read = await requests.ReadAsync();
+                requests.AdvanceTo(read.Buffer.Start, read.Buffer.End);
+            }
+        });
+        for (int i = Large / 2; i < frame.Length && !reading.IsCompleted; i++)
+        {
+            await pipe.Writer.WriteAsync(frame.AsMemory(i, 1));
+            await Task.Delay(5);
+        }
+
+        Assert.That(
+            (await Assert.ThrowsAsync<RpcException>(() => reading))!.StatusCode,
+            Is.EqualTo(StatusCode.DeadlineExceeded)
+        );
+        Assert.That(bytes.Taken, Is.Zero);
+    }
+
+    /// <summary>Fields within fields are counted, those of a value are none, and damaged bytes end the count.</summary>
+    [Test]
+    public void Fields_are_counted_as_the_parser_would_read_them()
+    {
+        PutRequest put = new()
+        {
+            Key = ByteString.CopyFromUtf8("key"),
+            Value = ByteString.CopyFrom(new byte[200]),
+            Lease = 7,
+        };
+        TxnRequest transaction = new()
+        {
+            Compare =
+            {
+                new Compare(),
+                new Compare { Key = put.Key },
+            },
+            Success =
+            {
+                new RequestOp { RequestPut = put },
+                new RequestOp { RequestTxn = new TxnRequest { Failure = { new RequestOp() } } },
+            },
+        };
+        Assert.That(Shape.CountFields(new(put.ToByteArray()), 100), Is.EqualTo(3));
+        MessageShape shape = MessageShape.Of(TxnRequest.Descriptor);
+
+        // Two conditions and a key; an operation, its put and three fields; an operation, its transaction, and an
+        // operation in it.
+        Assert.That(shape.CountFields(new(transaction.ToByteArray()), 100), Is.EqualTo(3 + 5 + 3));
+        Assert.That(shape.CountFields(new(transaction.ToByteArray()), 4), Is.EqualTo(5));
+        Assert.That(shape.CountFields(new((byte[])[0x0A, 0x05, 0x0A]), 100), Is.EqualTo(1));
+    }
+
+    private MeasuredRequests Requests(Pipe from) => Requests(from, out _);
+
+    private MeasuredRequests Requests(Pipe from, out Pipe same)
+    {
+        same = from;
+        return new MeasuredRequests(
+            from.Reader,
+            Shape,
+            new RequestBudget(Large, 1000, bytes),
+            TimeSpan.FromMilliseconds(200)
+        );
+    }
+
+    private static byte[] Frame(int valueBytes)
+    {
+        byte[] message = new PutRequest
+        {
+            Key = ByteString.CopyFromUtf8("a"),
+            Value = ByteString.CopyFrom(new byte[valueBytes]),
+        }.ToByteArray();
+        byte[] frame = [0, 0, 0, 0, 0, .. message];
+        BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), message.Length);
+        return frame;
+    }
+}

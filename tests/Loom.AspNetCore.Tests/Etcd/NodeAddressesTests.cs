@@ -1,0 +1,25 @@
+using Loom.AspNetCore.Etcd;
+using Loom.Raft;
+using Loom.Store;
+using Loom.TestSupport;
+
+namespace Loom.AspNetCore.Tests.Etcd;
+
+internal sealed class NodeAddressesTests
+{
+    // Go's client synced in the first moment of a cluster, and kept one endpoint of three.
+    [TestCase(true, null, "http://greeting:2379")]
+    [TestCase(true, "http://log:2379", "http://greeting:2379")]
+    [TestCase(false, "http://log:2379", "http://log:2379")]
+    public async Task A_connected_member_is_where_its_greeting_says(bool isConnected, string? logged, string shown)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        Member other = new(new MemberId(77), 1, "b", "west", MemberRole.Voter, [], logged is null ? [] : [logged]);
+        RaftNodeStatus raft = store.Status.Raft with
+        {
+            Peers = [new PeerStatus(other.Id, isConnected, 0, 0, 0) { ClientUrls = ["http://greeting:2379"] }],
+        };
+
+        Assert.That(new NodeAddresses().Of(other, raft), Is.EqualTo(new[] { shown }));
+    }
+}

@@ -1,0 +1,69 @@
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Raft;
+using Loom.Store;
+using Loom.TestSupport;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.AspNetCore.Tests.Etcd.Translation;
+
+/// <summary>Each kind of operation, answer, event and alarm has its words in etcd's API; a new kind is covered by itself.</summary>
+[TestFixture]
+internal sealed class EachKindTests
+{
+    [Test]
+    public void Operations_arrive()
+    {
+        Wire.TxnRequest request = new();
+        foreach (FieldDescriptor field in Wire.RequestOp.Descriptor.Oneofs[0].Fields)
+        {
+            IMessage body = field.MessageType.Parser.ParseFrom(ByteString.Empty);
+            body.Descriptor.FindFieldByName("key")?.Accessor.SetValue(body, ByteString.CopyFromUtf8("k"));
+            Wire.RequestOp operation = new();
+            field.Accessor.SetValue(operation, body);
+            request.Success.Add(operation);
+        }
+
+        Assert.That(
+            RequestTranslation.Txn(request, 128).Success.Select(operation => operation.GetType()),
+            Is.EquivalentTo(Kinds.Of(typeof(Operation)).Select(operation => operation.GetType()))
+        );
+    }
+
+    [Test]
+    public void Answers_leave()
+    {
+        OperationResult[] responses = [.. Kinds.Of(typeof(OperationResult)).Cast<OperationResult>()];
+        Wire.TxnRequest request = new();
+        request.Success.AddRange(responses.Select(_ => new Wire.RequestOp { RequestTxn = new Wire.TxnRequest() }));
+        Wire.TxnResponse response = ResponseTranslation.Txn(
+            request,
+            new TransactionResult
+            {
+                Revision = new Revision(1),
+                Succeeded = true,
+                Results = responses,
+            },
+            new Wire.ResponseHeader()
+        );
+        Assert.That(response.Responses.Select(result => result.ResponseCase), Is.Unique);
+    }
+
+    [Test]
+    public void Events_and_alarms_leave()
+    {
+        KeyValue pair = new("a"u8.ToArray(), default, new Revision(1), new Revision(1), 1, 0);
+        WatchEvent[] events = [.. Enum.GetValues<WatchEventKind>().Select(kind => new WatchEvent(kind, pair))];
+        Wire.WatchResponse response = new();
+        WatchTranslation.Fill(response, events, 0, events.Length);
+        Assert.That(response.Events.Select(change => change.Type), Is.Unique);
+        foreach (AlarmKind kind in Enum.GetValues<AlarmKind>())
+        {
+            Assert.That(
+                AlarmTranslation.Of(new Alarm(kind, new MemberId(1), false)).Alarm,
+                Is.Not.EqualTo(Wire.AlarmType.None)
+            );
+        }
+    }
+}

@@ -1,0 +1,160 @@
+using System.Net;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Loom.Store;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Loom.AspNetCore.Tests.Mapping;
+
+/// <summary>Goal: <c>loom</c> and etcdctl reach a cluster of three web applications, written as docs/embed/serving.md shows.</summary>
+[TestFixture]
+internal sealed class EmbeddedClusterTests
+{
+    private static readonly string[] Names = ["east", "west", "south"];
+
+    private WebMember[] members = [];
+
+    [OneTimeSetUp]
+    public async Task StartAsync()
+    {
+        int[] peers = FreePorts.Take(Names.Length);
+        string cluster = string.Join(',', Names.Select((name, i) => $"{name}=http://127.0.0.1:{peers[i]}"));
+        members =
+        [
+            .. Names.Select(name => new WebMember(
+                $"Loom:Name={name}",
+                $"Loom:InitialCluster={cluster}",
+                // A busy machine must not cause an election under a write.
+                "Loom:ElectionTimeout=5s",
+                // The last one listens on every address, which is none to advertise.
+                $"Kestrel:Endpoints:Loom:Url=http://{(name == "south" ? "0.0.0.0" : "127.0.0.1")}:{{port}}"
+            )),
+        ];
+        await Task.WhenAll(members.Select(member => (member.App = Sample(member.Builder)).StartAsync()));
+        foreach (WebMember member in members)
+        {
+            await Wait.UntilAsync(
+                () => member.AskAsync(member.Web + "/readyz"),
+                response =>
+                    response.Status == HttpStatusCode.OK
+                    && member.Store.Status.Configuration.Members.All(known => known.ClientUrls.Count > 0)
+            );
+        }
+    }
+
+    [OneTimeTearDown]
+    public Task StopAsync() => Task.WhenAll(members.Select(member => member.DisposeAsync().AsTask()));
+
+    [Test]
+    public async Task Status_finds_all_members_from_one_address()
+    {
+        await Wait.UntilAsync(
+            () => CommandRun.OfAsync("status", "-o", "json", "--endpoints", members[0].Client),
+            run => run.Code == 0 && Reached(run.Output) == members.Length
+        );
+        string list = await members[0].LoomAsync("member", "list", "-o", "json");
+        Assert.That(
+            members.Select(member => member.Client),
+            Has.All.Matches<string>(url => list.Contains(url!, StringComparison.Ordinal)),
+            list
+        );
+    }
+
+    [Test]
+    public async Task Commands_and_the_application_share_keys_and_jobs()
+    {
+        await members[0].LoomAsync("put", "colour", "red");
+        Assert.That(await members[1].LoomAsync("get", "colour"), Does.Contain("red"));
+        KeyValue? seen = await members[2].Store.GetAsync("colour"u8.ToArray(), ReadConsistency.Linearizable);
+        Assert.That(seen?.Value.ToArray(), Is.EqualTo("red"u8.ToArray()));
+
+        string job = (await new LoomJobs(members[2].Store, "mail").EnqueueAsync("hello"u8.ToArray())).Id;
+        Assert.That(await members[0].LoomAsync("jobs", "list"), Does.Contain(job));
+
+        string file = Path.Combine(members[1].Folder, "backup");
+        await members[1].LoomAsync("backup", "save", file);
+        Assert.That((await CommandRun.OfAsync("verify", file)).Code, Is.Zero);
+    }
+
+    /// <summary>etcdctl 3.4 sends an address with its scheme as the authority, which Kestrel refuses by itself.</summary>
+    [Test]
+    public void Etcdctl_writes_reads_and_asks_all_members()
+    {
+        Assert.That(Ctl(members[0].Client, "put", "size", "7"), Is.EqualTo("OK\n"));
+        Assert.That(Ctl(members[1].ClientAddress, "get", "size"), Is.EqualTo("size\n7\n"));
+        string status = Ctl(members[2].Client, "endpoint", "status", "--cluster");
+        Assert.That(
+            members.Select(member => member.Client),
+            Has.All.Matches<string>(url => status.Contains(url!, StringComparison.Ordinal)),
+            status
+        );
+    }
+
+    [Test]
+    public async Task Json_and_metrics_share_the_port_with_grpc()
+    {
+        WebMember member = members[1];
+        await member.AskAsync(member.Client + "/v3/kv/put", """{"key":"ag==","value":"Mg=="}""");
+        Assert.That(
+            (await member.AskAsync(member.Client + "/v3/kv/range", """{"key":"ag=="}""")).Text,
+            Does.Contain("\"value\":\"Mg==\"")
+        );
+        Assert.That(
+            (await member.AskAsync(member.Client + "/metrics")).Text,
+            Does.Contain("etcd_server_has_leader").And.Contain("grpc_method=\"Put\"").And.Contain("\nloom_")
+        );
+    }
+
+    [Test]
+    public async Task Only_the_member_on_every_address_warns()
+    {
+        await Wait.UntilAsync(() => Task.FromResult(Warns(members[2])), warns => warns);
+        Assert.That(members.Select(Warns), Is.EqualTo(new[] { false, false, true }));
+        Assert.That(members.SelectMany(member => member.Log.Lines), Has.None.Contains("HTTP/2"));
+
+        static bool Warns(WebMember member) =>
+            member.Log.Lines.Any(line =>
+                line.StartsWith("Warning: Any program that reaches", StringComparison.Ordinal)
+            );
+    }
+
+    [Test]
+    public void The_page_shows_this_application() => RequireOnPage("serve");
+
+    internal static void RequireOnPage(string sample, [CallerFilePath] string file = "")
+    {
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs", "embed", "serving.md"));
+        string onPage = page.Split($"<!-- sample: {sample} -->\n```csharp\n")[1].Split("```")[0];
+        string here = File.ReadAllText(file).Split($"// sample: {sample}\n")[1].Split("// end\n")[0];
+        Assert.That(Lines(onPage), Is.EqualTo(Lines(here)));
+
+        static string[] Lines(string text) =>
+            text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    private static WebApplication Sample(WebApplicationBuilder builder)
+    {
+        // sample: serve
+        builder.Services.AddLoom(builder.Configuration.GetSection("Loom")).AddClientEndpoint();
+        WebApplication app = builder.Build();
+        app.MapLoom(); // the whole API, only on the endpoint "Loom"
+        app.MapLoomProbes(); // /livez, /readyz and /lb/…, on all endpoints
+        // end
+        return app;
+    }
+
+    private static string Ctl(string endpoint, params string[] arguments) =>
+        Interop.Run("etcdctl", ["--dial-timeout=60s", "--endpoints", endpoint, .. arguments]);
+
+    private static int Reached(string status)
+    {
+        using JsonDocument json = JsonDocument.Parse(status);
+        return json
+            .RootElement.GetProperty("members")
+            .EnumerateArray()
+            .Count(m => m.GetProperty("reachable").GetBoolean());
+    }
+}

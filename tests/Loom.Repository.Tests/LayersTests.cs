@@ -1,0 +1,54 @@
+using System.Reflection;
+using Loom.Raft;
+using Loom.Server.Errors;
+using Loom.Store;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
+
+namespace Loom.Repository.Tests;
+
+/// <summary>A folder uses only folders that stand below it. The layers are read from docs/contribute/architecture.md, so what is printed there is what holds.</summary>
+public sealed class LayersTests
+{
+    private static readonly (string Project, Assembly Assembly)[] Projects =
+    [
+        ("Loom.Raft", typeof(RaftNode).Assembly),
+        ("Loom.Store", typeof(LoomStore).Assembly),
+        ("Loom.AspNetCore", typeof(LoomEndpointRouteBuilderExtensions).Assembly),
+        ("Loom.Server", typeof(ExitCode).Assembly),
+    ];
+
+    [TestCaseSource(nameof(Projects))]
+    public void A_folder_uses_only_those_below_it((string Project, Assembly Assembly) project)
+    {
+        string[] layers = ReadLayers(project.Project);
+        IReadOnlyList<TypeUse> uses = TypeUses.Of(project.Assembly);
+        string[] folders = [.. uses.SelectMany(use => new[] { Name(use.Folder), Name(use.UsedFolder) }).Distinct()];
+        Assert.That(folders.Except(layers), Is.Empty, "folders without a layer in docs/contribute/architecture.md");
+        Assert.That(layers.Except(folders), Is.Empty, "layers in docs/contribute/architecture.md without a folder");
+
+        // The list has the highest layer first.
+        string[] broken =
+        [
+            .. uses.Where(use => Array.IndexOf(layers, Name(use.UsedFolder)) < Array.IndexOf(layers, Name(use.Folder)))
+                .Select(use =>
+                    $"{use.Type} ({Name(use.Folder)}) uses {use.UsedType} ({Name(use.UsedFolder)}), which lies above it"
+                )
+                .Order(StringComparer.Ordinal),
+        ];
+        Assert.That(broken, Is.Empty, string.Join('\n', broken));
+    }
+
+    private static string Name(string folder) => folder.Length == 0 ? "(facade)" : folder;
+
+    /// <summary>The first column of the table below the heading of a project.</summary>
+    private static string[] ReadLayers(string project) =>
+        [
+            .. File.ReadLines(Path.Combine(TestRun.Repository, "docs", "contribute", "architecture.md"))
+                .SkipWhile(line => line != "### " + project)
+                .SkipWhile(line => !line.StartsWith("|---", StringComparison.Ordinal))
+                .Skip(1)
+                .TakeWhile(line => line.StartsWith('|'))
+                .Select(line => line.Split('|')[1].Trim()),
+        ];
+}
