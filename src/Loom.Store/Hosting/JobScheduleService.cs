@@ -15,7 +15,7 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
-        for (TimeSpan pause = Persistence.Pause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        for (TimeSpan pause = IdempotentRetry.Pause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
             try
             {
@@ -31,7 +31,7 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
             }
             catch (LoomException exception)
             {
-                if (pause == LongestPause || !exception.IsTransient)
+                if (pause == LongestPause || !exception.MayRetryIfIdempotent)
                 {
                     log.ScheduleRefused(schedule.Name, jobs.Name, exception.Message);
                 }

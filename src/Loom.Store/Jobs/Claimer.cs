@@ -75,7 +75,7 @@ internal sealed class Claimer(WorkerParts worker)
             ],
             []
         );
-        (TransactionResult result, bool inDoubt) = await Persistence
+        (TransactionResult result, bool inDoubt) = await IdempotentRetry
             .RunAsync(() => store.TransactAsync(claim), lease, CancellationToken.None)
             .ConfigureAwait(false);
         long revision = result.Revision.Number;
@@ -100,14 +100,14 @@ internal sealed class Claimer(WorkerParts worker)
         try
         {
             return (
-                await Persistence
+                await IdempotentRetry
                     .RunAsync(() => store.TransactAsync(read), lease, CancellationToken.None)
                     .ConfigureAwait(false)
             ).Respond;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            throw Persistence.Unknown(exception);
+            throw IdempotentRetry.Unknown(exception);
         }
     }
 

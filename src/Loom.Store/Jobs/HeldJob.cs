@@ -136,7 +136,7 @@ internal sealed class HeldJob : IAsyncDisposable
         // A failure branch that writes leaves the claim standing, so a second try could apply it twice.
         (TransactionResult? result, bool inDoubt) = Fence.Writes(own.Failure)
             ? (await TryFinishAsync(own, token).ConfigureAwait(false), false)
-            : await Persistence.RunAsync(() => TryFinishAsync(own, token), lease, token).ConfigureAwait(false);
+            : await IdempotentRetry.RunAsync(() => TryFinishAsync(own, token), lease, token).ConfigureAwait(false);
         if (result is null)
         {
             return inDoubt ? await FindOwnAsync(token).ConfigureAwait(false) : throw FenceErrors.FenceLost(fence.Token);
@@ -166,11 +166,11 @@ internal sealed class HeldJob : IAsyncDisposable
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
-            throw Persistence.Unknown(exception);
+            throw IdempotentRetry.Unknown(exception);
         }
 
         // The record of this job may be gone, and its key used again.
-        return job is null || job.Record.CreatedAt != Record.CreatedAt ? throw Persistence.Unknown(null)
+        return job is null || job.Record.CreatedAt != Record.CreatedAt ? throw IdempotentRetry.Unknown(null)
             : job.Record.Claim == fence.Token.Revision.Number
                 ? new()
                 {
@@ -184,11 +184,11 @@ internal sealed class HeldJob : IAsyncDisposable
     private async ValueTask<TransactionResult> LeaveAsync(Operation[] writes, CancellationToken token)
     {
         Transaction leave = new([fence.Stands], writes, []);
-        (TransactionResult result, bool inDoubt) = await Persistence
+        (TransactionResult result, bool inDoubt) = await IdempotentRetry
             .RunAsync(() => worker.Store.TransactAsync(leave, null, token), lease, token)
             .ConfigureAwait(false);
         return result.Succeeded ? result
-            : inDoubt ? throw Persistence.Unknown(null)
+            : inDoubt ? throw IdempotentRetry.Unknown(null)
             : throw FenceErrors.FenceLost(fence.Token);
     }
 

@@ -122,10 +122,10 @@ public sealed class JobWorker : IAsyncDisposable
             choice = claim is null ? Math.Min(WidestChoice, choice * 2) : Math.Max(1, choice - 1);
             return claim;
         }
-        catch (LoomException exception) when (exception.IsTransient)
+        catch (LoomException exception) when (exception.MayRetryIfIdempotent)
         {
             Parts.View.Offer(job);
-            await Task.Delay(Persistence.Pause, token).ConfigureAwait(false);
+            await Task.Delay(IdempotentRetry.Pause, token).ConfigureAwait(false);
             return null;
         }
         catch

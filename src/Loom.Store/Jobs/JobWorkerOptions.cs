@@ -5,7 +5,7 @@ namespace Loom.Store;
 /// <summary>Settings of a worker.</summary>
 public sealed class JobWorkerOptions
 {
-    /// <summary>How many jobs <see cref="LoomJobs.RunAsync"/> runs at once. Default 16; 1 to 10,000.</summary>
+    /// <summary>How many jobs <c>LoomJobs.RunAsync</c> runs at once. Default 16; 1 to 10,000.</summary>
     public int Concurrency { get; set; } = 16;
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace Loom.Store;
 // The workers of the queue.
 public sealed partial class LoomJobs
 {
-    /// <summary>A worker whose caller claims jobs and ends them. Most programs use <see cref="RunAsync"/>.</summary>
+    /// <summary>A worker whose caller claims jobs and ends them. Most programs use <c>RunAsync</c>.</summary>
     public JobWorker OpenWorker(JobWorkerOptions? options = null) =>
         new(
             store ?? throw new InvalidOperationException("A worker needs a store."),
@@ -27,6 +27,10 @@ public sealed partial class LoomJobs
         JobWorkerOptions? options = null,
         CancellationToken cancellationToken = default
     ) => RunUntilAsync(handler, options, cancellationToken, CancellationToken.None);
+
+    /// <summary>Runs the handler for each job, with the default options, until the token is cancelled.</summary>
+    public Task RunAsync(Func<JobClaim, CancellationToken, Task> handler, CancellationToken cancellationToken) =>
+        RunAsync(handler, options: null, cancellationToken);
 
     /// <summary>For a host, which cannot wait for its handlers for ever.</summary>
     internal async Task RunUntilAsync(

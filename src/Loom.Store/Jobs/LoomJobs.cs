@@ -109,6 +109,10 @@ public sealed partial class LoomJobs
         return new EnqueueResult { Id = id, WasAdded = result.Succeeded };
     }
 
+    /// <summary>Enqueues a job by itself, with the default options.</summary>
+    public ValueTask<EnqueueResult> EnqueueAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken) =>
+        EnqueueAsync(payload, options: null, cancellationToken);
+
     /// <summary>A job with its payload and progress. Null: the queue does not know it, or not any more.</summary>
     public async ValueTask<JobDetails?> GetAsync(string id, CancellationToken cancellationToken = default)
     {

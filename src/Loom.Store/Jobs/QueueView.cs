@@ -30,7 +30,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             while (true)
             {
                 await FollowOnceAsync(stop).ConfigureAwait(false);
-                await Task.Delay(Persistence.Pause, stop).ConfigureAwait(false);
+                await Task.Delay(IdempotentRetry.Pause, stop).ConfigureAwait(false);
             }
         }
 #pragma warning disable CA1031 // The callers that wait for a job get it.
@@ -110,7 +110,7 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             }
         }
         catch (LoomException exception)
-            when (exception.IsTransient
+            when (exception.MayRetryIfIdempotent
                 || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost
             )
         {

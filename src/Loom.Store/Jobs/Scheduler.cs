@@ -68,9 +68,9 @@ internal sealed class Scheduler(WorkerParts worker)
             await worker.Store.TransactAsync(fire, null, stop).ConfigureAwait(false);
             return null;
         }
-        catch (LoomException exception) when (exception.IsTransient)
+        catch (LoomException exception) when (exception.MayRetryIfIdempotent)
         {
-            await Task.Delay(Persistence.Pause, stop).ConfigureAwait(false);
+            await Task.Delay(IdempotentRetry.Pause, stop).ConfigureAwait(false);
             return now;
         }
         catch (Exception exception) when (exception is LoomException or ArgumentException)

@@ -47,6 +47,14 @@ public static class TypedJobExtensions
         CancellationToken cancellationToken = default
     ) => Checked(queue).EnqueueAsync(LoomSerializer.Json(type).Write(payload), options, cancellationToken);
 
+    /// <summary>Enqueues a job by itself, with the default options.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<EnqueueResult> EnqueueAsync<T>(
+        this LoomJobs queue,
+        T payload,
+        CancellationToken cancellationToken
+    ) => EnqueueAsync(queue, payload, options: null, cancellationToken);
+
     /// <summary>Adds or changes a recurring job.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<JobSchedule> ScheduleAsync<T>(

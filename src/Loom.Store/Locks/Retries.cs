@@ -17,7 +17,7 @@ internal static class Retries
             {
                 return await attempt().ConfigureAwait(false);
             }
-            catch (LoomException exception) when (tries < Tries && exception.IsTransient)
+            catch (LoomException exception) when (tries < Tries && exception.MayRetryIfIdempotent)
             {
                 await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
                 pause *= 2;

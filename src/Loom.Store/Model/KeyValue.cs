@@ -26,6 +26,10 @@ public sealed record KeyValue(
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span);
 
+    /// <summary>The key as text, and the size and revision of its value. The value may be a secret, so it is left out.</summary>
+    public override string ToString() =>
+        $"{System.Text.Encoding.UTF8.GetString(Key.Span)} ({Value.Length} bytes, revision {ModRevision})";
+
     /// <inheritdoc/>
     public override int GetHashCode() => Bytes.Hash(Key, ModRevision.Number);
 }

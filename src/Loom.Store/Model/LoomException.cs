@@ -26,10 +26,13 @@ public class LoomException : Exception
     public WriteOutcome Outcome { get; }
 
     /// <summary>
-    /// The same call may succeed on this store after a pause: there was no leader, no quorum, no capacity or no response
-    /// in time. After an <see cref="OutcomeUnknownException"/>, repeat only a write that is safe to apply twice.
+    /// Nothing was applied, and the same call may succeed after a pause: there was no leader, no quorum, no capacity or
+    /// no response in time. False for an <see cref="OutcomeUnknownException"/>, because a repeat may write twice.
     /// </summary>
-    public bool IsTransient =>
+    public bool IsTransient => MayRetryIfIdempotent && Outcome != WriteOutcome.Unknown;
+
+    /// <summary>As <see cref="IsTransient"/>, for a write that is safe to apply twice.</summary>
+    internal bool MayRetryIfIdempotent =>
         Code switch
         {
             LoomErrorCode.Stopped or LoomErrorCode.Failed => false,

@@ -265,7 +265,7 @@ public sealed class LoomOptions
     internal Action<long>? BeforeAllocateRecords { get; set; }
 
     /// <summary>
-    /// For the package Loom.Testing: the replica that is used in place of one on a disk. Its type lies on a higher floor.
+    /// For the package Loom.Testing: the replica that is used in place of one on a disk. Its type lies on a higher layer.
     /// </summary>
     internal IAsyncDisposable? TestReplica { get; set; }
 

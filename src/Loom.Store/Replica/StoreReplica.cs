@@ -15,7 +15,7 @@ namespace Loom.Store.Replica;
 
 /// <summary>
 /// The replica in this process, which all callers share: the node, its state, the tasks, reads and watches. Here it is
-/// put together and closed; the other part has what a call asks of it. Who calls is checked on the floor above.
+/// put together and closed; the other part has what a call asks of it. Who calls is checked in the layer above.
 /// </summary>
 internal sealed partial class StoreReplica : IAsyncDisposable
 {
@@ -83,7 +83,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The clock by which callers renew their leases.</summary>
     public TimeProvider Time { get; private set; }
 
-    /// <summary>The scheduled backups, whose type lies on a higher floor. They end before the node closes.</summary>
+    /// <summary>The scheduled backups, whose type lies on a higher layer. They end before the node closes.</summary>
     public IAsyncDisposable? Backups { get; set; }
 
     /// <summary>Why the scheduled backups fail. It gives null while they work, or if there are none.</summary>

@@ -129,6 +129,10 @@ public sealed partial class LoomMap<
         return Layout.ReadNewest(Source.Reader, id, ref pair);
     }
 
+    /// <summary>Every change of the records, from this call on.</summary>
+    public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken) =>
+        WatchAsync(from: default, cancellationToken);
+
     /// <summary>
     /// Every change of the records, in order, with the promises and errors of
     /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with

@@ -95,6 +95,20 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => store.WatchAsync(KeyText.Bytes(key), from, cancellationToken);
 
+    /// <summary>Watches one key, from this call on.</summary>
+    public static IAsyncEnumerable<WatchBatch> WatchAsync(
+        this ILoomStore store,
+        string key,
+        CancellationToken cancellationToken
+    ) => store.WatchAsync(key, from: default, cancellationToken);
+
+    /// <summary>Watches a range, from this call on.</summary>
+    public static IAsyncEnumerable<WatchBatch> WatchAsync(
+        this ILoomStore store,
+        KeyRange range,
+        CancellationToken cancellationToken
+    ) => Checked(store).WatchAsync(range, from: default, cancellationToken);
+
     /// <summary>Grants a lease with a new id. Its time is rounded up to whole seconds, and is at least 2 s by default.</summary>
     public static ValueTask<LeaseGrant> GrantAsync(
         this ILoomLeases leases,

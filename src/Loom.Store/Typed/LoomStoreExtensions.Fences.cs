@@ -5,9 +5,32 @@ using Loom.Store.Typed;
 
 namespace Loom.Store;
 
-// The same writes under a fence.
+// The same calls under a fence.
 public static partial class LoomStoreExtensions
 {
+    /// <summary>Reads a value, linearizable. The fence guards writes only, so a former holder still reads.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<T?> GetAsync<T>(
+        this FencedStore store,
+        string key,
+        CancellationToken cancellationToken = default
+    ) => Writer.Of(store).Store.GetAsync<T>(key, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(FencedStore, string, CancellationToken)"/>
+    public static ValueTask<T?> GetAsync<T>(
+        this FencedStore store,
+        string key,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => Writer.Of(store).Store.GetAsync(key, type, cancellationToken);
+
+    /// <inheritdoc cref="GetAsync{T}(FencedStore, string, CancellationToken)"/>
+    public static ValueTask<KeyValue?> GetAsync(
+        this FencedStore store,
+        string key,
+        CancellationToken cancellationToken = default
+    ) => Writer.Of(store).Store.GetAsync(key, cancellationToken);
+
     /// <inheritdoc cref="PutAsync{T}(ILoomStore, string, T, CancellationToken)"/>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<Revision> PutAsync<T>(

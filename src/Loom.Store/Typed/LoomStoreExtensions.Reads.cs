@@ -124,6 +124,22 @@ public static partial class LoomStoreExtensions
         CancellationToken cancellationToken = default
     ) => store.WatchAsync(KeyRange.Single(key), type, from, cancellationToken);
 
+    /// <summary>Every change of one key, from this call on.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
+        this ILoomStore store,
+        string key,
+        CancellationToken cancellationToken
+    ) => store.WatchAsync<T>(key, from: default, cancellationToken);
+
+    /// <summary>Every change of the keys of a range, from this call on.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
+        this ILoomStore store,
+        KeyRange range,
+        CancellationToken cancellationToken
+    ) => store.WatchAsync<T>(range, from: default, cancellationToken);
+
     private static TypedWatch<string, T> Watch<T>(ILoomSerializer<T> serializer) =>
         new(pair => KeyText.Of(pair.Key), (pair, _) => serializer.Read(KeyText.Of(pair.Key), pair.Value));
 }

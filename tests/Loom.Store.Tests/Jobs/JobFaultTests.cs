@@ -89,7 +89,7 @@ internal sealed class JobFaultTests
             {
                 await ActAsync(name, worker);
             }
-            catch (LoomException exception) when (exception.IsTransient)
+            catch (LoomException exception) when (exception.MayRetryIfIdempotent)
             {
                 // The datacenter is cut off.
             }

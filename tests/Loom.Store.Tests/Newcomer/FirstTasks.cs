@@ -25,6 +25,18 @@ internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
         throw new InvalidOperationException("A watch never ends by itself.");
     }
 
+    /// <summary>Each of these watches begins with its call, so it sees the put that follows.</summary>
+    public async Task<string?[]> WatchFromNowAsync()
+    {
+        IAsyncEnumerable<LoomChange<string, string>>[] watches =
+        [
+            store.WatchAsync<string>("greeting", ct),
+            store.WatchAsync<string>(KeyRange.Prefix("greet"), ct),
+        ];
+        await store.PutAsync("greeting", "now", ct);
+        return [(await watches[0].FirstAsync(ct)).Value, (await watches[1].FirstAsync(ct)).Value];
+    }
+
     public async Task<bool> ReplaceAsync(Revision expected)
     {
         TransactionResult result = await store.TransactAsync(
@@ -47,16 +59,17 @@ internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
         return (worker == new Worker("east"), await store.GetAsync("workers/7", ct) is not null);
     }
 
-    public async Task LockAsync()
+    public async Task<string?> LockAsync()
     {
         await using LockHandle held = await new LoomLock(store, "cleanup").AcquireAsync(ct);
         await held.Store.PutAsync("greeting", "locked", ct);
+        return await held.Store.GetAsync<string>("greeting", ct);
     }
 
     public async Task<string> JobAsync()
     {
         LoomJobs mail = new(store, "mail");
-        await mail.EnqueueAsync("ann@example.com", cancellationToken: ct);
+        await mail.EnqueueAsync("ann@example.com", ct);
         await using JobWorker worker = mail.OpenWorker();
         await using JobClaim job = await worker.ClaimAsync(ct);
         await job.CompleteAsync(ct);
@@ -81,7 +94,7 @@ internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
                 await store.TransactAsync(t => t.When(Conditions.Missing("order/1")).Put("order/1", "paid"), ct);
                 return unknown;
             }
-            catch (LoomException exception) when (exception.IsTransient)
+            catch (LoomException exception) when (exception.IsTransient || exception is OutcomeUnknownException)
             {
                 unknown += exception is OutcomeUnknownException ? 1 : 0;
                 await pause();

@@ -82,9 +82,12 @@ internal sealed class FirstTasksTests
     [Test]
     public async Task A_lock()
     {
-        await tasks.LockAsync();
+        Assert.That(await tasks.LockAsync(), Is.EqualTo("locked"));
         Assert.That(await tasks.GetAsync(), Is.EqualTo("locked"));
     }
+
+    [Test]
+    public async Task A_watch_from_now() => Assert.That(await tasks.WatchFromNowAsync(), Is.EqualTo(["now", "now"]));
 
     [Test]
     public async Task A_job() => Assert.That(await tasks.JobAsync(), Is.EqualTo("ann@example.com"));

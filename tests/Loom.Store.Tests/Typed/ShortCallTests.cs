@@ -133,7 +133,8 @@ internal sealed class ShortCallTests
 
     [TestCase(LoomErrorCode.NoQuorum, WriteOutcome.NotApplied, true)]
     [TestCase(LoomErrorCode.StateAwaited, WriteOutcome.NotApplied, true)]
-    [TestCase(LoomErrorCode.NoSpace, WriteOutcome.Unknown, true)]
+    [TestCase(LoomErrorCode.NoQuorum, WriteOutcome.Unknown, false)]
+    [TestCase(LoomErrorCode.NoSpace, WriteOutcome.Unknown, false)]
     [TestCase(LoomErrorCode.NoSpace, WriteOutcome.NotApplied, false)]
     [TestCase(LoomErrorCode.Stopped, WriteOutcome.Unknown, false)]
     public void An_exception_begins_with_its_code_and_says_whether_to_try_again(

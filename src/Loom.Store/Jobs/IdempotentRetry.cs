@@ -7,7 +7,7 @@ namespace Loom.Store.Jobs;
 /// Repeats a write that is safe to repeat until it has a response. The worker's lease bounds that: without a quorum it
 /// is lost within its time to live, and its claims end with it.
 /// </summary>
-internal static class Persistence
+internal static class IdempotentRetry
 {
     /// <summary>By the system's clock: a test's clock must not have to move for a retry.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -27,7 +27,7 @@ internal static class Persistence
             {
                 return (await write().ConfigureAwait(false), inDoubt);
             }
-            catch (LoomException exception) when (exception.IsTransient && lease.Lives)
+            catch (LoomException exception) when (exception.MayRetryIfIdempotent && lease.Lives)
             {
                 inDoubt |= exception.Outcome == WriteOutcome.Unknown;
                 await Task.Delay(Pause, token).ConfigureAwait(false);
