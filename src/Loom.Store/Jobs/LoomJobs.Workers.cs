@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 
 namespace Loom.Store;
@@ -29,6 +30,7 @@ public sealed partial class LoomJobs
     ) => RunUntilAsync(handler, options, cancellationToken, CancellationToken.None);
 
     /// <summary>Runs the handler for each job, with the default options, until the token is cancelled.</summary>
+    [OverloadResolutionPriority(-1)]
     public Task RunAsync(Func<JobClaim, CancellationToken, Task> handler, CancellationToken cancellationToken) =>
         RunAsync(handler, options: null, cancellationToken);
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 
 namespace Loom.Store;
@@ -110,6 +111,7 @@ public sealed partial class LoomJobs
     }
 
     /// <summary>Enqueues a job by itself, with the default options.</summary>
+    [OverloadResolutionPriority(-1)]
     public ValueTask<EnqueueResult> EnqueueAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken) =>
         EnqueueAsync(payload, options: null, cancellationToken);
 

@@ -48,6 +48,7 @@ public static class TypedJobExtensions
     ) => Checked(queue).EnqueueAsync(LoomSerializer.Json(type).Write(payload), options, cancellationToken);
 
     /// <summary>Enqueues a job by itself, with the default options.</summary>
+    [OverloadResolutionPriority(-1)]
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<EnqueueResult> EnqueueAsync<T>(
         this LoomJobs queue,

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Typed;
 
@@ -130,6 +131,7 @@ public sealed partial class LoomMap<
     }
 
     /// <summary>Every change of the records, from this call on.</summary>
+    [OverloadResolutionPriority(-1)]
     public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken) =>
         WatchAsync(from: default, cancellationToken);
 

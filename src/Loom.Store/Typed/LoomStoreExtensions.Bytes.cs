@@ -96,6 +96,7 @@ public static partial class LoomStoreExtensions
     ) => store.WatchAsync(KeyText.Bytes(key), from, cancellationToken);
 
     /// <summary>Watches one key, from this call on.</summary>
+    [OverloadResolutionPriority(-1)]
     public static IAsyncEnumerable<WatchBatch> WatchAsync(
         this ILoomStore store,
         string key,
@@ -103,6 +104,7 @@ public static partial class LoomStoreExtensions
     ) => store.WatchAsync(key, from: default, cancellationToken);
 
     /// <summary>Watches a range, from this call on.</summary>
+    [OverloadResolutionPriority(-1)]
     public static IAsyncEnumerable<WatchBatch> WatchAsync(
         this ILoomStore store,
         KeyRange range,

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Loom.Store.Typed;
 
@@ -125,6 +126,7 @@ public static partial class LoomStoreExtensions
     ) => store.WatchAsync(KeyRange.Single(key), type, from, cancellationToken);
 
     /// <summary>Every change of one key, from this call on.</summary>
+    [OverloadResolutionPriority(-1)]
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
         this ILoomStore store,
@@ -133,6 +135,7 @@ public static partial class LoomStoreExtensions
     ) => store.WatchAsync<T>(key, from: default, cancellationToken);
 
     /// <summary>Every change of the keys of a range, from this call on.</summary>
+    [OverloadResolutionPriority(-1)]
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static IAsyncEnumerable<LoomChange<string, T>> WatchAsync<T>(
         this ILoomStore store,

@@ -34,7 +34,17 @@ internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
             store.WatchAsync<string>(KeyRange.Prefix("greet"), ct),
         ];
         await store.PutAsync("greeting", "now", ct);
-        return [(await watches[0].FirstAsync(ct)).Value, (await watches[1].FirstAsync(ct)).Value];
+        List<string?> seen = [];
+        foreach (IAsyncEnumerable<LoomChange<string, string>> watch in watches)
+        {
+            await foreach (LoomChange<string, string> change in watch)
+            {
+                seen.Add(change.Value);
+                break;
+            }
+        }
+
+        return [.. seen];
     }
 
     public async Task<bool> ReplaceAsync(Revision expected)
