@@ -32,7 +32,7 @@ public static class LoomEndpointRouteBuilderExtensions
 
     /// <summary>
     /// Serves <c>/livez</c>, <c>/readyz</c>, <c>/lb/read</c>, <c>/lb/write</c> and <c>/lb/leader</c> on all endpoints.
-    /// Each answers 200 or 503. The responses name members and datacenters, and no keys. All but <c>/livez</c> answer 503
+    /// Each returns 200 or 503. The responses name members and datacenters, and no keys. All but <c>/livez</c> return 503
     /// from the moment that the host begins to stop.
     /// </summary>
     /// <param name="routes">The application, or a group with a prefix.</param>

@@ -8,8 +8,6 @@ namespace Loom.Raft;
 /// </summary>
 internal interface IRaftNode : IAsyncDisposable
 {
-    ValueTask<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken = default);
-
     ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         bool isReserved,
@@ -36,6 +34,6 @@ internal interface IRaftNode : IAsyncDisposable
 
     Configuration Configuration { get; }
 
-    /// <summary>Asks the members for facts that are not in the log, and answers them.</summary>
+    /// <summary>Asks the members for facts that are not in the log, and responds to their requests.</summary>
     MemberRpc Rpc { get; }
 }

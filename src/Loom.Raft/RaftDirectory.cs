@@ -7,18 +7,10 @@ namespace Loom.Raft;
 /// A member's data directory, to be looked at while no member runs in it: it is locked until this is disposed of, and
 /// not one byte of it is changed.
 /// </summary>
-internal sealed class RaftDirectory : IDisposable
+internal sealed class RaftDirectory(string path, DirectoryLock? hold) : IDisposable
 {
-    private readonly DirectoryLock? hold;
-
-    private RaftDirectory(string path, DirectoryLock? hold)
-    {
-        Path = path;
-        this.hold = hold;
-    }
-
     /// <summary>The directory.</summary>
-    public string Path { get; }
+    public string Path { get; } = path;
 
     /// <summary>Locks a data directory for reading.</summary>
     /// <exception cref="RaftException">CannotOpen: a member runs in it, or it is none.</exception>
@@ -28,18 +20,16 @@ internal sealed class RaftDirectory : IDisposable
         string directory = System.IO.Path.TrimEndingDirectorySeparator(path);
         if (!Directory.Exists(directory))
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"There is no directory {directory}. Name the data directory of a member (--data-dir, LoomOptions.DataDirectory)."
             );
         }
-        RaftDirectory opened = new(directory, DirectoryLock.AcquireExisting(directory));
-        if (opened.hold is not null || DirectoryInspector.IsDataDirectory(ReadOnlyFileSystem.Instance, directory))
+        DirectoryLock? hold = DirectoryLock.AcquireExisting(directory);
+        if (hold is not null || DirectoryInspector.IsDataDirectory(ReadOnlyFileSystem.Instance, directory))
         {
-            return opened;
+            return new RaftDirectory(directory, hold);
         }
-        throw new RaftException(
-            RaftErrorCode.CannotOpen,
+        throw RaftException.CannotOpen(
             $"{directory} is no data directory of a member: nothing of one is in it. Name the data directory of a member (--data-dir, LoomOptions.DataDirectory)."
         );
     }
@@ -59,6 +49,5 @@ internal sealed class RaftDirectory : IDisposable
     public RaftReplay Replay(IReplicatedStateMachine machine) =>
         RaftReplay.Open(ReadOnlyFileSystem.Instance, Path, machine);
 
-    /// <inheritdoc/>
     public void Dispose() => hold?.Dispose();
 }

@@ -72,11 +72,7 @@ public sealed class RaftNode : IRaftNode
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
                 {
-                    throw new RaftException(
-                        RaftErrorCode.CannotOpen,
-                        DirectoryTrouble.Describe(settings.Options.DataDirectory, e),
-                        inner: e
-                    );
+                    throw RaftException.CannotOpen(DirectoryTrouble.Describe(settings.Options.DataDirectory, e), e);
                 }
             },
             cancellationToken
@@ -123,11 +119,7 @@ public sealed class RaftNode : IRaftNode
         }
         catch (TlsFileException e)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The certificate for members cannot be used: {e.Message}; {e.Fix}.",
-                inner: e
-            );
+            throw RaftException.CannotOpen($"The certificate for members cannot be used: {e.Message}; {e.Fix}.", e);
         }
     }
 
@@ -205,7 +197,7 @@ public sealed class RaftNode : IRaftNode
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Transfers.TryRent() ?? throw Overloaded();
-        if (!host.TryPost(new TransferRequested(new TransferRequest(target, Deadline(), call)), 0))
+        if (!host.TryPost(new TransferRequested(new TransferRequest(target, Deadline(), call))))
         {
             call.Fail(host.Refusal());
         }
@@ -230,7 +222,7 @@ public sealed class RaftNode : IRaftNode
         // The change is checked by the members as this replica knows them, so it must know the newest.
         _ = await ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Changes.TryRent() ?? throw Overloaded();
-        if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, Deadline(), call)), 0))
+        if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, Deadline(), call))))
         {
             call.Fail(host.Refusal());
         }
@@ -246,13 +238,7 @@ public sealed class RaftNode : IRaftNode
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
         CapturedSnapshot captured = await captures.TakeAsync(cancellationToken).ConfigureAwait(false);
-        return new RaftSnapshot(
-            captured.Manifest.ClusterId,
-            captured.Manifest.Source,
-            SnapshotManifestCodec.Encode(captured.Manifest),
-            captured.State,
-            captures.Release
-        );
+        return new RaftSnapshot(SnapshotManifestCodec.Encode(captured.Manifest), captured.State, captures.Release);
     }
 
     /// <summary>

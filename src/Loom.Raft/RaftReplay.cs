@@ -14,26 +14,14 @@ namespace Loom.Raft;
 /// all of it, so this is the most that the directory can give. Nothing in the directory changes.
 /// Where the log is damaged, what is left is the state of the newest checkpoint. One thread.
 /// </summary>
-internal sealed class RaftReplay : IDisposable
+internal sealed class RaftReplay(
+    StoredLog? log,
+    LogIdentity whose,
+    Applier applier,
+    IReadOnlyList<ConfigurationAt> configurations
+) : IDisposable
 {
     private const long BatchBytes = 4L << 20;
-
-    private readonly StoredLog? log;
-    private readonly LogIdentity whose;
-    private readonly Applier applier;
-
-    private RaftReplay(
-        StoredLog? log,
-        LogIdentity whose,
-        Applier applier,
-        IReadOnlyList<ConfigurationAt> configurations
-    )
-    {
-        this.log = log;
-        this.whose = whose;
-        this.applier = applier;
-        Configurations = configurations;
-    }
 
     /// <summary>Index of the last entry that is applied.</summary>
     public long AppliedIndex => applier.AppliedIndex;
@@ -67,7 +55,7 @@ internal sealed class RaftReplay : IDisposable
     /// </summary>
     public string? LeftOut { get; private init; }
 
-    private IReadOnlyList<ConfigurationAt> Configurations { get; }
+    private IReadOnlyList<ConfigurationAt> Configurations { get; } = configurations;
 
     /// <summary>Opens the machine at the directory's newest state.</summary>
     /// <exception cref="RaftException">There is no state that can be used.</exception>
@@ -141,9 +129,8 @@ internal sealed class RaftReplay : IDisposable
     /// <exception cref="RaftException">CannotOpen: nothing is applied.</exception>
     public RaftSnapshot Capture(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> describe)
     {
-        ArgumentNullException.ThrowIfNull(describe);
         IStateSnapshot state = applier.Capture()
-            ?? throw new RaftException(RaftErrorCode.CannotOpen, "The log holds no entry, so there is no state.");
+            ?? throw RaftException.CannotOpen("The log holds no entry, so there is no state.");
         SnapshotManifest manifest = new(
             BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(8)) | 1,
             ClusterId,
@@ -153,10 +140,9 @@ internal sealed class RaftReplay : IDisposable
             Configurations.Last(at => at.Index <= state.At.Index),
             describe(state.Header)
         );
-        return new RaftSnapshot(ClusterId, Member, SnapshotManifestCodec.Encode(manifest), state);
+        return new RaftSnapshot(SnapshotManifestCodec.Encode(manifest), state);
     }
 
-    /// <inheritdoc/>
     public void Dispose() => log?.Dispose();
 
     /// <summary>The newest state from which the log goes on; where there is none, the newest.</summary>
@@ -203,5 +189,5 @@ internal sealed class RaftReplay : IDisposable
     }
 
     private static RaftException NoState(string path, string why) =>
-        new(RaftErrorCode.CannotOpen, $"The directory {path} holds no state: {why}.");
+        RaftException.CannotOpen($"The directory {path} holds no state: {why}.");
 }

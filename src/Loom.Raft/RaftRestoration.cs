@@ -5,6 +5,7 @@ using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
+using Loom.Raft.Snapshots;
 
 namespace Loom.Raft;
 
@@ -15,36 +16,22 @@ namespace Loom.Raft;
 /// another one, or not at all, is refused by name.
 /// Sessions of the old cluster end: what its members still have under way is refused here, never applied a second time.
 /// </summary>
-internal sealed class RaftRestoration : IDisposable
+internal sealed class RaftRestoration(
+    string path,
+    DirectoryLock hold,
+    MemberIdentity identity,
+    RestoredFile restored,
+    StatePosition at
+) : IDisposable
 {
     private const string Mounted = "lost+found";
 
-    private readonly IFileSystem files;
-    private readonly string path;
-    private readonly DirectoryLock hold;
-    private readonly MemberIdentity identity;
-    private readonly RestoredFile restored;
+    private static readonly PosixFileSystem Files = PosixFileSystem.Instance;
+
     private bool completed;
 
-    private RaftRestoration(
-        IFileSystem files,
-        string path,
-        DirectoryLock hold,
-        MemberIdentity identity,
-        RestoredFile restored,
-        StatePosition at
-    )
-    {
-        this.files = files;
-        this.path = path;
-        this.hold = hold;
-        this.identity = identity;
-        this.restored = restored;
-        At = at;
-    }
-
     /// <summary>Where the state stands, with Raft's section for the new cluster.</summary>
-    public StatePosition At { get; }
+    public StatePosition At { get; } = at;
 
     /// <summary>Whose state it is.</summary>
     public MemberId Member => identity.Id;
@@ -68,7 +55,7 @@ internal sealed class RaftRestoration : IDisposable
         using DirectoryLock hold = DirectoryLock.Acquire(directory);
         if (IsUnused(directory, hash))
         {
-            Remove(PosixFileSystem.Instance, directory);
+            Remove(directory);
         }
     }
 
@@ -85,12 +72,11 @@ internal sealed class RaftRestoration : IDisposable
     /// cannot be made.</exception>
     public static RaftRestoration Begin(
         RaftNodeOptions options,
-        RaftSnapshotDescription from,
+        SnapshotManifest from,
         ReadOnlyMemory<byte> hash,
         long variant
     )
     {
-        ArgumentNullException.ThrowIfNull(from);
         RaftNodeOptions copy = Forming(options);
         Configuration list = InitialConfiguration.Of(copy);
         string path = copy.DataDirectory.TrimEnd('/');
@@ -109,7 +95,7 @@ internal sealed class RaftRestoration : IDisposable
                 start,
                 list
             );
-            restored.Write(PosixFileSystem.Instance, path, whole: false);
+            restored.Write(Files, path, whole: false);
             MemberIdentity identity = new(
                 member,
                 restored.Incarnation,
@@ -119,16 +105,12 @@ internal sealed class RaftRestoration : IDisposable
                 0,
                 restored.Origin
             );
-            return new RaftRestoration(PosixFileSystem.Instance, path, hold, identity, restored, at);
+            return new RaftRestoration(path, hold, identity, restored, at);
         }
         catch (IOException e)
         {
             hold.Dispose();
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The data directory {path} cannot be made: {e.Message}.",
-                inner: e
-            );
+            throw RaftException.CannotOpen($"The data directory {path} cannot be made: {e.Message}.", e);
         }
         catch
         {
@@ -143,8 +125,8 @@ internal sealed class RaftRestoration : IDisposable
     /// <exception cref="IOException">It cannot be written.</exception>
     public void Complete()
     {
-        identity.Write(files, path);
-        restored.Write(files, path, whole: true);
+        identity.Write(Files, path);
+        restored.Write(Files, path, whole: true);
         completed = true;
     }
 
@@ -156,7 +138,7 @@ internal sealed class RaftRestoration : IDisposable
     {
         if (!completed)
         {
-            Remove(files, path);
+            Remove(path);
         }
         hold.Dispose();
     }
@@ -200,8 +182,7 @@ internal sealed class RaftRestoration : IDisposable
     {
         if (Occupant(path) is { } found)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The directory {path} is not empty ({found}). Restore into a new one, or move away what is there."
             );
         }
@@ -227,7 +208,7 @@ internal sealed class RaftRestoration : IDisposable
     }
 
     /// <summary>The mark that the restore did not finish goes last: until then a start is refused.</summary>
-    private static void Remove(IFileSystem files, string path)
+    private static void Remove(string path)
     {
         try
         {
@@ -237,9 +218,9 @@ internal sealed class RaftRestoration : IDisposable
             {
                 Directory.Delete(directory, recursive: true);
             }
-            files.Delete($"{path}/{MemberIdentity.FileName}");
-            files.FlushDirectory(path);
-            files.Delete($"{path}/{RestoredFile.FileName}");
+            Files.Delete($"{path}/{MemberIdentity.FileName}");
+            Files.FlushDirectory(path);
+            Files.Delete($"{path}/{RestoredFile.FileName}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -7,7 +7,7 @@ public interface ILoomDiagnostics
     /// <summary>
     /// The notable events of all members, the oldest first: elections, lost members, snapshots, alarms, starts, stops,
     /// warnings and errors. Each member keeps up to 1,000, also over a restart. The call needs no quorum. The events of a
-    /// member that does not answer within two seconds are missing. A store of Loom.Testing has no events.
+    /// member that does not respond within two seconds are missing. A store of Loom.Testing has no events.
     /// </summary>
     /// <param name="since">Earlier events are left out. Each member compares it with its own clock.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>

@@ -9,22 +9,14 @@ using Loom.Store.State;
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomAuth"/> for one caller.</summary>
-internal sealed class LoomAuth : ILoomAuth
+internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
 {
     private const int MaxTries = 8;
     private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
     private const int SecretLetters = 16;
 
-    private readonly CallerAccess access;
-    private readonly LoomStateMachine machine;
-    private readonly PasswordHashes passwords;
-
-    public LoomAuth(CallerAccess access)
-    {
-        this.access = access;
-        machine = access.Replica.Machine;
-        passwords = access.Passwords;
-    }
+    private readonly LoomStateMachine machine = access.Replica.Machine;
+    private readonly PasswordHashes passwords = access.Passwords;
 
     public async ValueTask<AuthStatus> StatusAsync(CancellationToken cancellationToken = default)
     {

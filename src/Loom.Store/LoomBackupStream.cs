@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Loom.Store.Snapshots;
 using Loom.Store.State;
@@ -11,47 +12,24 @@ namespace Loom.Store;
 /// meanwhile. It keeps history that compaction would free, for ten minutes at most, and one of two places: dispose of
 /// it soon. What was read of one that was not read to its end is no backup.
 /// </summary>
-internal sealed class LoomBackupStream : Stream
+internal sealed class LoomBackupStream(RaftSnapshot snapshot) : ForwardOnlyStream
 {
-    private readonly BackupWriter writer;
+    private readonly BackupWriter writer = new(snapshot);
     private ReadOnlyMemory<byte> piece;
     private long position;
 
-    internal LoomBackupStream(RaftSnapshot snapshot)
-    {
-        Revision = new Revision(StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
-        writer = new BackupWriter(snapshot);
-    }
-
     /// <summary>The revision of the state.</summary>
-    public Revision Revision { get; }
+    public Revision Revision { get; } = new Revision(StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
 
     /// <summary>Roughly how long the archive will be, in bytes.</summary>
     public long EstimatedBytes => writer.EstimatedBytes;
 
-    /// <inheritdoc/>
     public override bool CanRead => true;
 
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
+    public override long Position => position;
 
-    /// <inheritdoc/>
-    public override bool CanWrite => false;
-
-    /// <inheritdoc/>
-    public override long Length => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => position;
-        set => throw new NotSupportedException();
-    }
-
-    /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
-    /// <inheritdoc/>
     /// <exception cref="LoomException">The state cannot be read on: it was captured too long ago, the member closes, or
     /// a record is damaged.</exception>
     public override int Read(Span<byte> buffer)
@@ -60,11 +38,9 @@ internal sealed class LoomBackupStream : Stream
         return Take(buffer);
     }
 
-    /// <inheritdoc/>
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    /// <inheritdoc/>
     /// <remarks>
     /// Reading the records may wait for a disk: that happens on the thread pool, not on the caller's thread.
     /// </remarks>
@@ -79,19 +55,6 @@ internal sealed class LoomBackupStream : Stream
         return Take(buffer.Span);
     }
 
-    /// <inheritdoc/>
-    public override void Flush() { }
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {
         if (disposing)

@@ -6,15 +6,11 @@ using Loom.Store.Model;
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
-internal sealed class LoomCluster : ILoomCluster
+internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 {
-    private readonly CallerAccess access;
-
-    public LoomCluster(CallerAccess access) => this.access = access;
-
     public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
 
-    /// <summary>Asks the members for facts that are not in the store, such as their disks, and answers them.</summary>
+    /// <summary>Asks the members for facts that are not in the store, such as their disks, and responds to their requests.</summary>
     /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
     public MemberRpc Rpc
     {

@@ -10,22 +10,13 @@ using Loom.Store.State;
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomLeases"/> for one caller.</summary>
-internal sealed class LoomLeases : ILoomLeases
+internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
 {
-    private readonly CallerAccess access;
-    private readonly LoomStateMachine machine;
-    private readonly LeaseRenewals renewals;
-    private readonly long leastSeconds;
+    private readonly LoomStateMachine machine = access.Replica.Machine;
+    private readonly LeaseRenewals renewals = access.Replica.Renewals;
 
-    public LoomLeases(CallerAccess access)
-    {
-        this.access = access;
-        machine = access.Replica.Machine;
-        renewals = access.Replica.Renewals;
-
-        // A lease lives at least one and a half election timeouts, as etcd's.
-        leastSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
-    }
+    // A lease lives at least one and a half election timeouts, as etcd's.
+    private readonly long leastSeconds = (long)Math.Ceiling(1.5 * access.Replica.Options.ElectionTimeout.TotalSeconds);
 
     public async ValueTask<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
@@ -149,17 +140,6 @@ internal sealed class LoomLeases : ILoomLeases
     /// <summary>
     /// Leases tell of the keys that are attached to them: who asks must be allowed to read all of those.
     /// </summary>
-    private bool MayReadKeys(AllLeases leases, PermissionRanges ranges)
-    {
-        ILeaseKeys keys = machine;
-        foreach (Lease lease in leases.InOrder)
-        {
-            if (!keys.MayReadKeys(lease.Id, ranges))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
+    private bool MayReadKeys(AllLeases leases, PermissionRanges ranges) =>
+        leases.InOrder.All(lease => ((ILeaseKeys)machine).MayReadKeys(lease.Id, ranges));
 }

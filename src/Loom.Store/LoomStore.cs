@@ -39,7 +39,7 @@ public sealed partial class LoomStore : ILoomReplica
     /// Opens this member's replica and replays what its log says to be committed. A cluster of one is ready for
     /// everything when this returns; a member of a larger cluster waits for its peers call by call, so members may be
     /// started in any order. One that was here before serves local reads at once; one that has no state yet, because
-    /// its cluster has not formed or its directory was emptied, answers them with
+    /// its cluster has not formed or its directory was emptied, refuses them with
     /// <see cref="LoomErrorCode.StateAwaited"/> until it has: <see cref="ReadBarrierAsync"/> waits for that, up to
     /// <see cref="LoomOptions.RequestTimeout"/>.
     /// </summary>

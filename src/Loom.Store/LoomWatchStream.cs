@@ -8,7 +8,9 @@ namespace Loom.Store;
 /// thread; one caller at a time reads. A slow reader delays no other: what does not fit into its bounded buffers
 /// is read from the history when it comes to it. Dispose of it, or its watches stay.
 /// </summary>
-internal sealed class LoomWatchStream : IAsyncDisposable, IWatcherOwner
+internal sealed class LoomWatchStream(WatchHub hub, Action requireService, CallerWatches? caller = null)
+    : IAsyncDisposable,
+        IWatcherOwner
 {
     // Bytes of events that may wait for the reader of one stream, all its watches together; what several of them wait
     // for is there once, and counts once and a little for each of them.
@@ -19,10 +21,7 @@ internal sealed class LoomWatchStream : IAsyncDisposable, IWatcherOwner
 
     private static readonly Task<bool> Ready = Task.FromResult(true);
 
-    private readonly WatchHub hub;
-    private readonly WatcherReader reader;
-    private readonly Action requireService;
-    private readonly CallerWatches? caller;
+    private readonly WatcherReader reader = new(hub);
     private readonly Lock gate = new();
     private readonly SortedDictionary<long, Watcher> watchers = [];
     private readonly Queue<Watcher> ready = new();
@@ -36,14 +35,6 @@ internal sealed class LoomWatchStream : IAsyncDisposable, IWatcherOwner
     private long held;
     private PublishedRevision? lastHeld;
     private bool disposed;
-
-    internal LoomWatchStream(WatchHub hub, Action requireService, CallerWatches? caller = null)
-    {
-        this.hub = hub;
-        reader = new WatcherReader(hub);
-        this.requireService = requireService;
-        this.caller = caller;
-    }
 
     /// <summary>How many watches it has.</summary>
     public int Count
@@ -226,7 +217,6 @@ internal sealed class LoomWatchStream : IAsyncDisposable, IWatcherOwner
         }
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         List<Watcher> left;

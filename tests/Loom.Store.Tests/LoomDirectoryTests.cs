@@ -205,7 +205,7 @@ internal sealed class LoomDirectoryTests
         Assert.That(report.WouldStart, Is.True, report.Start);
         Assert.That(
             report.Start,
-            Does.StartWith("without a state: no checkpoint can be used").And.Contain("answers no read")
+            Does.StartWith("without a state: no checkpoint can be used").And.Contain("serves no read")
         );
 
         LoomStore[] stores = await Task.WhenAll(members.Select((_, i) => OpenAsync(members, i).AsTask()));

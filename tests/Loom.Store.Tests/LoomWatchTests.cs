@@ -185,7 +185,7 @@ internal sealed class LoomWatchTests
         Assert.That((end.Code, end.Message), Is.EqualTo((LoomErrorCode.NewEpoch, end.Message)));
         Assert.That(
             end.Message,
-            Does.EndWith("Read the keys again, and watch from the revision after that of the answer.")
+            Does.EndWith("Read the keys again, and watch from the revision after that of the response.")
         );
         RangeResult again = store.Range(new RangeQuery(KeyRange.All));
         watch = TakeAsync(store.WatchAsync(KeyRange.All, again.Revision.Next, limit.Token), 1);

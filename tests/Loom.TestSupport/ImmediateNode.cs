@@ -226,9 +226,7 @@ internal sealed class ImmediateNode : IRaftNode
                 new ConfigurationAt(0, Configuration),
                 state.Header
             );
-            return new ValueTask<RaftSnapshot>(
-                new RaftSnapshot(Cluster, Self, SnapshotManifestCodec.Encode(manifest), state)
-            );
+            return new ValueTask<RaftSnapshot>(new RaftSnapshot(SnapshotManifestCodec.Encode(manifest), state));
         }
     }
 

@@ -24,9 +24,9 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
                 .For(context)
                 .Diagnostics.AuditAsync(Query(request), ending.Token)
                 .GetAsyncEnumerator(ending.Token);
-            await using (records.ConfigureAwait(false))
+            await using (records)
             {
-                await SendAsync(records, responseStream, ending).ConfigureAwait(false);
+                await SendAsync(records, responseStream, ending);
             }
         });
 
@@ -52,14 +52,14 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
 
                 if (response.Records.Count > 0 || !next.IsCompleted)
                 {
-                    await stream.WriteAsync(response, ending.Token).ConfigureAwait(false);
+                    await stream.WriteAsync(response, ending.Token);
                 }
-            } while (!next.IsCompleted || await next.ConfigureAwait(false));
+            } while (!next.IsCompleted || await next);
         }
         finally
         {
             // An enumerator cannot be disposed of while it moves.
-            await ending.CancelAsync().ConfigureAwait(false);
+            await ending.CancelAsync();
             await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -17,7 +17,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
 {
     public override async Task<ClusterStatusResponse> Status(ClusterStatusRequest request, ServerCallContext context)
     {
-        LoomStatus status = (await callers.RequireUserAsync(context).ConfigureAwait(false)).Status;
+        LoomStatus status = (await callers.RequireUserAsync(context)).Status;
         ClusterStatusResponse response = Describe(status, addresses);
         response.Warnings.AddRange([.. status.Warnings, .. port.Warnings]);
         return response;
@@ -29,7 +29,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
     )
     {
         MembershipChange change = MemberChangeText.Read(request);
-        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context);
         ChangeMembersResponse response = new() { ClusterToken = store.Cluster.Token };
         Raft.Configuration members;
         if (request.DryRun)
@@ -38,7 +38,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
         }
         else
         {
-            members = await store.Cluster.ChangeAsync(change, context.CancellationToken).ConfigureAwait(false);
+            members = await store.Cluster.ChangeAsync(change, context.CancellationToken);
 
             // A member that has removed itself never gets the entry that ends the joint configuration.
             RaftNodeStatus now = store.Status.Raft;
@@ -102,11 +102,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
                 Automatic = alarm.IsAutomatic,
             })
         );
-        foreach (Member member in status.Configuration.Members)
-        {
-            response.Members.Add(Describe(member, raft, addresses));
-        }
-
+        response.Members.AddRange(status.Configuration.Members.Select(member => Describe(member, raft, addresses)));
         return response;
     }
 
@@ -114,7 +110,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
     {
         bool self = member.Id == raft.MemberId;
         PeerStatus? peer = raft.Peers.FirstOrDefault(p => p.Id == member.Id);
-        ClusterMember described = new()
+        return new ClusterMember
         {
             Id = member.Id.Value,
             Name = member.Name,
@@ -128,10 +124,9 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             Trouble = peer?.Problem ?? "",
             Missing = raft.MissingVoters.Contains(member.Id),
             ProtocolVersion = self ? raft.ProtocolVersion : peer?.ProtocolVersion ?? 0,
+            PeerUrls = { member.PeerUrls },
+            ClientUrls = { addresses.Of(member, raft) },
         };
-        described.PeerUrls.AddRange(member.PeerUrls);
-        described.ClientUrls.AddRange(addresses.Of(member, raft));
-        return described;
     }
 
     private static string RoleName(MemberRole role) =>

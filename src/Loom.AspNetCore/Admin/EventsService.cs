@@ -12,8 +12,7 @@ internal sealed class EventsService(Callers callers) : Events.EventsBase
     {
         IReadOnlyList<LoomEvent> events = await callers
             .For(context)
-            .Diagnostics.EventsAsync(UnixMicros.ToTime(request.SinceMicros), context.CancellationToken)
-            .ConfigureAwait(false);
+            .Diagnostics.EventsAsync(UnixMicros.ToTime(request.SinceMicros), context.CancellationToken);
         ListEventsResponse response = new();
         response.Events.AddRange(
             events.Select(one => new MemberEvent

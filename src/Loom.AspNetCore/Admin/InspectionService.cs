@@ -19,7 +19,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
 
     public override async Task<GreetResponse> Greet(GreetRequest request, ServerCallContext context)
     {
-        RaftNodeStatus raft = (await callers.RequireUserAsync(context).ConfigureAwait(false)).Status.Raft;
+        RaftNodeStatus raft = (await callers.RequireUserAsync(context)).Status.Raft;
         return new GreetResponse
         {
             ClusterId = raft.ClusterId,
@@ -31,32 +31,32 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
 
     public override async Task<ExamineResponse> Examine(ExamineRequest request, ServerCallContext context)
     {
-        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context);
         ClusterReport facts = await GatherAsync(
-                store,
-                DoctorRpc.Wait(request.WaitMilliseconds),
-                context.CancellationToken
-            )
-            .ConfigureAwait(false);
+            store,
+            DoctorRpc.Wait(request.WaitMilliseconds),
+            context.CancellationToken
+        );
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(facts, ReportJson.Default.ClusterReport);
         return new ExamineResponse { Facts = UnsafeByteOperations.UnsafeWrap(json) };
     }
 
     public override async Task<CollectResponse> Collect(CollectRequest request, ServerCallContext context)
     {
-        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context);
         Task<IReadOnlyList<MemberResponse>> metrics = store.Cluster.Rpc.CallAllAsync(
             DoctorRpc.Metrics,
             default,
             DoctorRpc.Wait(request.WaitMilliseconds),
             context.CancellationToken
         );
-        IReadOnlyList<LoomEvent> events = await store
-            .Diagnostics.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), context.CancellationToken)
-            .ConfigureAwait(false);
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            context.CancellationToken
+        );
         return new CollectResponse
         {
-            Metrics = { (await metrics.ConfigureAwait(false)).Select(Describe) },
+            Metrics = { (await metrics).Select(Describe) },
             Events = { events.TakeLast(MaxEvents).Select(Describe) },
             EventsLeftOut = Math.Max(0, events.Count - MaxEvents),
         };
@@ -77,10 +77,9 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
     {
         MemberRpc rpc = store.Cluster.Rpc;
         IReadOnlyList<MemberResponse>[] responses = await Task.WhenAll(
-                rpc.CallAllAsync(DoctorRpc.Member, DoctorRpc.Wait(wait), wait, stop),
-                rpc.CallAllAsync(DoctorRpc.Port, default, wait, stop)
-            )
-            .ConfigureAwait(false);
+            rpc.CallAllAsync(DoctorRpc.Member, DoctorRpc.Wait(wait), wait, stop),
+            rpc.CallAllAsync(DoctorRpc.Port, default, wait, stop)
+        );
         LoomStatus status = store.Status;
         return new ClusterReport
         {
@@ -114,7 +113,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             ClientUrls = member.ClientUrls,
             IsHeard = member.Id == raft.MemberId || DoctorRpc.Hears(raft, member.Id),
             Facts = facts,
-            Problem = facts is null ? own.Problem ?? $"{name} gave an answer that this version cannot read." : null,
+            Problem = facts is null ? own.Problem ?? $"{name} gave a response that this version cannot read." : null,
             Port = port is { Problem: null } ? ReportJson.Read(port.Bytes.Span, ReportJson.Default.PortReport) : null,
         };
     }

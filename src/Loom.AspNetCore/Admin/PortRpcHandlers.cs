@@ -3,13 +3,14 @@ using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Metrics;
+using Loom.Raft.Diagnostics;
 using Loom.Store;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>Answers the requests about the client port, and watches its certificates. The store answers all others itself.</summary>
+/// <summary>Handles the requests about the client port, and watches its certificates. The store handles all others itself.</summary>
 internal sealed class PortRpcHandlers(
     ILoomReplica store,
     ApiSettings settings,
@@ -35,10 +36,12 @@ internal sealed class PortRpcHandlers(
         {
             MeterOptions meter = new("Loom.Server")
             {
-                Tags = [new(MeterReadings.DirectoryTag, Path.GetFullPath(settings.DataDirectory))],
+                Tags = [new(MemberMeter.DirectoryTag, Path.GetFullPath(settings.DataDirectory))],
             };
             ILogger log = loggers.CreateLogger("Loom.Server.Tls");
-            responses.Add(monitor = new CertificateMonitor("client", certificates, meter, log, TimeProvider.System));
+            responses.Add(
+                monitor = new CertificateMonitor("client", certificates, new Meter(meter), log, TimeProvider.System)
+            );
         }
 
         try
@@ -49,7 +52,7 @@ internal sealed class PortRpcHandlers(
         }
         catch (InvalidOperationException)
         {
-            // In tests, two hosts may serve one replica. The first one answers.
+            // In tests, two hosts may serve one replica. The first one responds.
         }
     }
 

@@ -30,8 +30,7 @@ internal sealed class WritesService(Callers callers) : Writes.WritesBase
                 request.Limit == 0 ? DefaultLimit : request.Limit,
                 within == TimeSpan.Zero ? null : within,
                 context.CancellationToken
-            )
-            .ConfigureAwait(false);
+            );
         return new SlowestWritesResponse { Writes = { slow.Writes.Select(Describe) }, Problems = { slow.Problems } };
     }
 

@@ -80,17 +80,8 @@ internal sealed class CallMetrics(bool measuresTime)
     }
 
     /// <summary>A call that has begun.</summary>
-    internal readonly struct Counted
+    internal readonly struct Counted(Counts counts, long began)
     {
-        private readonly Counts counts;
-        private readonly long began;
-
-        internal Counted(Counts counts, long began)
-        {
-            this.counts = counts;
-            this.began = began;
-        }
-
         public void End(StatusCode code) => counts.End(code, began);
 
         public void End(Exception exception) =>

@@ -15,15 +15,10 @@ internal sealed class PrometheusText
     public override string ToString() => text.ToString();
 
     public void Begin(string name, string type, string help) =>
-        text.Append("# HELP ")
-            .Append(name)
-            .Append(' ')
-            .Append(help.ReplaceLineEndings(" "))
-            .Append("\n# TYPE ")
-            .Append(name)
-            .Append(' ')
-            .Append(type)
-            .Append('\n');
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"# HELP {name} {help.ReplaceLineEndings(" ")}\n# TYPE {name} {type}\n"
+        );
 
     public void Sample(string name, double value, params ReadOnlySpan<(string Name, string Value)> labels)
     {
@@ -32,10 +27,10 @@ internal sealed class PrometheusText
         text.Append(' ').Append(Number(value)).Append('\n');
     }
 
-    public void Gauge(string name, string help, double value)
+    public void Gauge(string name, string help, double value, params ReadOnlySpan<(string Name, string Value)> labels)
     {
         Begin(name, "gauge", help);
-        Sample(name, value);
+        Sample(name, value, labels);
     }
 
     public void Counter(string name, string help, double value)

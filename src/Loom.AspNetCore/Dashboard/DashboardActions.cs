@@ -17,13 +17,13 @@ internal sealed class DashboardActions(ILoomReplica store, ILogger log)
     /// <summary>The changes of <c>loom member</c>: add, promote, demote, remove, replace and update.</summary>
     public async Task<JsonObject> ChangeAsync(DashboardCall call, ConnectionInfo connection)
     {
-        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
+        await call.Store.Auth.RequireRootAsync(call.Token);
         ChangeMembersRequest request = new() { AcceptRisk = call.Text("acceptRisk").Trim() };
         request.Changes.AddRange(StepsOf(call));
         MembershipChange change = MemberChangeText.Read(request);
         if (call.IsSet("apply"))
         {
-            Configuration after = await call.Store.Cluster.ChangeAsync(change, call.Token).ConfigureAwait(false);
+            Configuration after = await call.Store.Cluster.ChangeAsync(change, call.Token);
             Log(connection, string.Join(", ", change.Steps.Select(step => $"{step.Kind} {step.Id}")));
             return Response(after, null);
         }
@@ -53,9 +53,9 @@ internal sealed class DashboardActions(ILoomReplica store, ILogger log)
     public async Task<JsonObject> TransferAsync(DashboardCall call, ConnectionInfo connection)
     {
         // As the store does for this call: a role that was revoked a moment ago elsewhere counts no more.
-        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
-        await call.Store.ReadBarrierAsync(call.Token).ConfigureAwait(false);
-        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
+        await call.Store.Auth.RequireRootAsync(call.Token);
+        await call.Store.ReadBarrierAsync(call.Token);
+        await call.Store.Auth.RequireRootAsync(call.Token);
         LoomStatus status = store.Status;
         Member? target = status.Configuration.Find(call.Member("id"));
         string? obstacle =
@@ -72,7 +72,7 @@ internal sealed class DashboardActions(ILoomReplica store, ILogger log)
 
         if (call.IsSet("apply"))
         {
-            await HandOverAsync(status.Raft.Leader, target!.Id, call.Token).ConfigureAwait(false);
+            await HandOverAsync(status.Raft.Leader, target!.Id, call.Token);
             Log(connection, $"Transfer leadership to {target.Id}");
         }
 
@@ -134,9 +134,13 @@ internal sealed class DashboardActions(ILoomReplica store, ILogger log)
     {
         byte[] rpcRequest = new byte[sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(rpcRequest, target.Value);
-        MemberResponse response = await store
-            .Cluster.Rpc.CallAsync(leader, "loom.page.transfer", rpcRequest, Timeout, token)
-            .ConfigureAwait(false);
+        MemberResponse response = await store.Cluster.Rpc.CallAsync(
+            leader,
+            "loom.page.transfer",
+            rpcRequest,
+            Timeout,
+            token
+        );
         if (response.Problem is not null || !response.Bytes.IsEmpty)
         {
             throw new DashboardRefusal(

@@ -44,7 +44,7 @@ internal static class DashboardAssets
 
         response.ContentType = asset.Type;
         response.ContentLength = bytes.Length;
-        await response.Body.WriteAsync(bytes, context.RequestAborted).ConfigureAwait(false);
+        await response.Body.WriteAsync(bytes, context.RequestAborted);
     }
 
     private static Asset Read(string name)

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
-using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
 using Loom.Store;
 
@@ -29,14 +28,14 @@ internal sealed record DashboardCall(ILoomReplica Store, JsonElement Body, Cance
     {
         try
         {
-            ReadOnlyMemory<byte>? text = await sent.ReadAsync(token).ConfigureAwait(false);
+            ReadOnlyMemory<byte>? text = await sent.ReadAsync(token);
             JsonElement body = JsonElement.Parse(text is { } bytes ? bytes.Span : "{}"u8);
             return body.ValueKind == JsonValueKind.Object ? body : throw new JsonException();
         }
         catch (JsonBodyException refused) when (refused.Code != StatusCode.InvalidArgument)
         {
             throw refused.Code == StatusCode.DeadlineExceeded ? new OperationCanceledException()
-            : refused.Message == EtcdError.TooManyRequests ? DashboardRefusal.Busy("requests")
+            : refused.IsBusy ? DashboardRefusal.Busy("requests")
             : new DashboardRefusal(
                 StatusCodes.Status413PayloadTooLarge,
                 $"A call of the page may have {MostBytes} bytes and {MostValues} JSON values. Nothing was changed."
@@ -58,7 +57,7 @@ internal sealed record DashboardCall(ILoomReplica Store, JsonElement Body, Cance
     {
         try
         {
-            await caller.Auth.RequireRootAsync(token).ConfigureAwait(false);
+            await caller.Auth.RequireRootAsync(token);
             return true;
         }
         catch (LoomException refused) when (refused.Code == LoomErrorCode.PermissionDenied)

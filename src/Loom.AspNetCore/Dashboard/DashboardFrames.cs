@@ -27,7 +27,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["peerUrls"] = DashboardCall.List(member.PeerUrls.Select(url => (JsonNode)url)),
         };
 
-    /// <summary>Null: the member did not answer, or not with a JSON object.</summary>
+    /// <summary>Null: the member did not respond, or not with a JSON object.</summary>
     public static JsonObject? Parse(MemberResponse? response)
     {
         try

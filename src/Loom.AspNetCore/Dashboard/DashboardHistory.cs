@@ -33,7 +33,7 @@ internal static class DashboardHistory
                 continue;
             }
 
-            deletions ??= await DeletionsAsync(call, key, oldest + 1, at).ConfigureAwait(false);
+            deletions ??= await DeletionsAsync(call, key, oldest + 1, at);
             if (deletions.TryPop(out long deleted))
             {
                 rows.Add(new JsonObject { ["revision"] = deleted, ["deleted"] = true });
@@ -60,7 +60,7 @@ internal static class DashboardHistory
         }
 
         LoomWatchStream watch = call.Store.OpenWatches();
-        await using (watch.ConfigureAwait(false))
+        await using (watch)
         {
             watch.Add(0, new WatchQuery(KeyRange.Single(key)) { From = new Revision(from), Puts = false });
             for (bool isMarkAsked = false; ; isMarkAsked = isMarkAsked || watch.RequestProgress())
@@ -82,7 +82,7 @@ internal static class DashboardHistory
                     isMarkAsked &= message.Watch is not null;
                 }
 
-                await WaitAsync(watch, call.Token).ConfigureAwait(false);
+                await WaitAsync(watch, call.Token);
             }
         }
     }
@@ -94,7 +94,7 @@ internal static class DashboardHistory
         using CancellationTokenSource pause = new(Pause);
         try
         {
-            await watch.WaitToReadAsync(pause.Token).ConfigureAwait(false);
+            await watch.WaitToReadAsync(pause.Token);
         }
         catch (OperationCanceledException)
         {

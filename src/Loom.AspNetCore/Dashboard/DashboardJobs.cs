@@ -24,9 +24,7 @@ internal static class DashboardJobs
         foreach (string name in names)
         {
             long running = DashboardKeys.Count(call.Store, Keys(name, "live/claim/"));
-            IReadOnlyList<JobSchedule> schedules = await Queue(name, Local(call.Store))
-                .ListSchedulesAsync(call.Token)
-                .ConfigureAwait(false);
+            IReadOnlyList<JobSchedule> schedules = await Queue(name, Local(call.Store)).ListSchedulesAsync(call.Token);
             rows.Add(
                 new JsonObject
                 {
@@ -58,7 +56,7 @@ internal static class DashboardJobs
         List<JsonNode> rows = [];
         try
         {
-            await foreach (JobInfo job in queue.ListAsync(state, call.Token).Take(Rows + 1).ConfigureAwait(false))
+            await foreach (JobInfo job in queue.ListAsync(state, call.Token).Take(Rows + 1))
             {
                 rows.Add(Row(job));
             }

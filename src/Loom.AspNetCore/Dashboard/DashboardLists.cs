@@ -5,7 +5,7 @@ using Loom.Store;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Watches, leases, locks and events. Members answer these requests without checking a user, so each row is checked here.
+/// Watches, leases, locks and events. Members serve these requests without checking a user, so each row is checked here.
 /// </summary>
 internal sealed class DashboardLists(ILoomReplica store)
 {
@@ -16,10 +16,13 @@ internal sealed class DashboardLists(ILoomReplica store)
     /// <summary>The watches of all members, on ranges that the caller may read.</summary>
     public async Task<JsonObject> WatchesAsync(DashboardCall call)
     {
-        IReadOnlyList<MemberResponse> responses = await store
-            .Cluster.Rpc.CallAllAsync("loom.page.watches", default, Timeout, call.Token)
-            .ConfigureAwait(false);
-        _ = await DashboardCall.IsRootAsync(call.Store, call.Token).ConfigureAwait(false);
+        IReadOnlyList<MemberResponse> responses = await store.Cluster.Rpc.CallAllAsync(
+            "loom.page.watches",
+            default,
+            Timeout,
+            call.Token
+        );
+        _ = await DashboardCall.IsRootAsync(call.Store, call.Token);
         List<JsonNode> rows = [];
         List<JsonNode> silent = [];
         bool more = false;
@@ -34,9 +37,7 @@ internal sealed class DashboardLists(ILoomReplica store)
             more |= (bool?)list["more"] == true;
             foreach (JsonObject row in RowsOf(list))
             {
-                if (
-                    await MayReadAsync(call, new KeyRange(Bytes(row["start"]), Bytes(row["end"]))).ConfigureAwait(false)
-                )
+                if (await MayReadAsync(call, new KeyRange(Bytes(row["start"]), Bytes(row["end"]))))
                 {
                     row["member"] = response.Member.Name;
                     rows.Add(row);
@@ -55,8 +56,8 @@ internal sealed class DashboardLists(ILoomReplica store)
     /// <summary>A user sees a lease through a key that the user may read, and sees nothing else of its keys or owner.</summary>
     public async Task<JsonObject> LeasesAsync(DashboardCall call)
     {
-        JsonObject list = await AskHereAsync("loom.page.leases", call).ConfigureAwait(false);
-        if (await DashboardCall.IsRootAsync(call.Store, call.Token).ConfigureAwait(false))
+        JsonObject list = await AskHereAsync("loom.page.leases", call);
+        if (await DashboardCall.IsRootAsync(call.Store, call.Token))
         {
             return list;
         }
@@ -67,7 +68,7 @@ internal sealed class DashboardLists(ILoomReplica store)
             List<JsonNode> keys = [];
             foreach (JsonNode? key in lease["keys"]!.AsArray())
             {
-                if (await MayReadAsync(call, KeyRange.Single(Bytes(key))).ConfigureAwait(false))
+                if (await MayReadAsync(call, KeyRange.Single(Bytes(key))))
                 {
                     keys.Add(key!.DeepClone());
                 }
@@ -86,7 +87,7 @@ internal sealed class DashboardLists(ILoomReplica store)
     /// <summary>Each lock or election with its first claims. The oldest claim holds it.</summary>
     public async Task<JsonObject> LocksAsync(DashboardCall call)
     {
-        JsonObject list = await AskHereAsync("loom.page.locks", call).ConfigureAwait(false);
+        JsonObject list = await AskHereAsync("loom.page.locks", call);
         List<JsonNode> rows = [];
         foreach (JsonObject row in RowsOf(list))
         {
@@ -99,10 +100,7 @@ internal sealed class DashboardLists(ILoomReplica store)
                 SortTarget = SortTarget.Create,
                 SortOrder = SortOrder.Ascend,
             };
-            if (
-                await MayReadAsync(call, queue).ConfigureAwait(false)
-                && call.Store.Range(oldest) is { Pairs: [KeyValue holder, ..] } claims
-            )
+            if (await MayReadAsync(call, queue) && call.Store.Range(oldest) is { Pairs: [KeyValue holder, ..] } claims)
             {
                 row["holder"] = DashboardKeys.Row(call.Store.Get(holder.Key) ?? holder);
                 row["waiting"] = claims.Count - 1;
@@ -119,10 +117,11 @@ internal sealed class DashboardLists(ILoomReplica store)
     /// <summary>The newest events of the last day, for root: they may name users and keys.</summary>
     public async Task<JsonObject> EventsAsync(DashboardCall call)
     {
-        await call.Store.Auth.RequireRootAsync(call.Token).ConfigureAwait(false);
-        IReadOnlyList<LoomEvent> events = await store
-            .Diagnostics.EventsAsync(DateTimeOffset.UtcNow.AddDays(-1), call.Token)
-            .ConfigureAwait(false);
+        await call.Store.Auth.RequireRootAsync(call.Token);
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(
+            DateTimeOffset.UtcNow.AddDays(-1),
+            call.Token
+        );
         int most = call.Number("limit") is > 0 and < MostEvents and long limit ? (int)limit : MostEvents;
         return new JsonObject
         {
@@ -158,7 +157,7 @@ internal sealed class DashboardLists(ILoomReplica store)
     private static async ValueTask<bool> MayReadAsync(DashboardCall call, KeyRange range)
     {
         LoomWatchStream validator = call.Store.OpenWatches();
-        await using (validator.ConfigureAwait(false))
+        await using (validator)
         {
             try
             {
@@ -175,10 +174,14 @@ internal sealed class DashboardLists(ILoomReplica store)
     private async Task<JsonObject> AskHereAsync(string topic, DashboardCall call)
     {
         // A member that knows no users yet refuses here.
-        _ = await DashboardCall.IsRootAsync(call.Store, call.Token).ConfigureAwait(false);
-        MemberResponse response = await store
-            .Cluster.Rpc.CallAsync(store.Status.Raft.MemberId, topic, default, 6 * Timeout, call.Token)
-            .ConfigureAwait(false);
+        _ = await DashboardCall.IsRootAsync(call.Store, call.Token);
+        MemberResponse response = await store.Cluster.Rpc.CallAsync(
+            store.Status.Raft.MemberId,
+            topic,
+            default,
+            6 * Timeout,
+            call.Token
+        );
         return DashboardFrames.Parse(response)
             ?? throw new DashboardRefusal(StatusCodes.Status503ServiceUnavailable, $"{response.Problem} Try again.");
     }

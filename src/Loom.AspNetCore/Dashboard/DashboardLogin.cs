@@ -14,10 +14,10 @@ internal sealed class DashboardLogin(Logins logins)
     public static async Task<JsonObject> GrantsAsync(DashboardCall call)
     {
         List<KeyRange> ranges = [];
-        AuthNames roles = await call.Store.Auth.GetUserAsync(call.Text("user"), call.Token).ConfigureAwait(false);
+        AuthNames roles = await call.Store.Auth.GetUserAsync(call.Text("user"), call.Token);
         foreach (string name in roles.Names.TakeWhile(_ => ranges.Count < MostGrants))
         {
-            AuthPermissions role = await call.Store.Auth.GetRoleAsync(name, call.Token).ConfigureAwait(false);
+            AuthPermissions role = await call.Store.Auth.GetRoleAsync(name, call.Token);
             ranges.AddRange(role.Permissions.Where(may => may.Kind != PermissionKind.Write).Select(may => may.Range));
         }
 
@@ -43,7 +43,7 @@ internal sealed class DashboardLogin(Logins logins)
         {
             AllowsLocal = true,
         };
-        AuthToken token = await logins.LogInAsync(call.Store.Auth, request, call.Token).ConfigureAwait(false);
+        AuthToken token = await logins.LogInAsync(call.Store.Auth, request, call.Token);
         return new JsonObject { ["token"] = token.Text };
     }
 }

@@ -8,7 +8,7 @@ internal sealed class DashboardRefusal(int status, string message) : Exception(m
     public static DashboardRefusal Wrong(string why) =>
         new(StatusCodes.Status400BadRequest, $"{why} Nothing was changed.");
 
-    /// <param name="what">What fills the member's memory: requests or answers.</param>
+    /// <param name="what">What fills the member's memory: requests or responses.</param>
     public static DashboardRefusal Busy(string what) =>
         new(
             StatusCodes.Status429TooManyRequests,

@@ -16,7 +16,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     private const long IntervalMilliseconds = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    // A frame waits no longer for a member. A later answer goes into the next frame.
+    // A frame waits no longer for a member. A later response goes into the next frame.
     private static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(30);
     private static readonly TimeSpan LaterWait = TimeSpan.FromMilliseconds(400);
 
@@ -47,7 +47,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
 
             if (round is null or { IsCompleted: true })
             {
-                // After a time without pages, the old answers count no more.
+                // After a time without pages, the old responses count no more.
                 bool isFirst = seen is null && !isFresh;
                 TimeSpan pause = TimeSpan.FromMilliseconds(
                     isFresh ? Math.Max(0, began + IntervalMilliseconds - now) : 0
@@ -61,7 +61,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
 
     private async Task<PageFrame> SampleAsync(TimeSpan pause, bool isFirst)
     {
-        await Task.Delay(pause).ConfigureAwait(false);
+        await Task.Delay(pause);
         long now = Environment.TickCount64;
         Ask(isFirst);
         await ((Task)Task.WhenAll(asked.Values))
@@ -98,10 +98,9 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
     private async Task<MemberStats> AskAsync(MemberId member, long due)
     {
         MemberResponse[] responses = await Task.WhenAll(
-                store.Cluster.Rpc.CallAsync(member, Topic, default, Timeout),
-                store.Cluster.Rpc.CallAsync(member, PortRpcHandlers.WarningsTopic, default, Timeout)
-            )
-            .ConfigureAwait(false);
+            store.Cluster.Rpc.CallAsync(member, Topic, default, Timeout),
+            store.Cluster.Rpc.CallAsync(member, PortRpcHandlers.WarningsTopic, default, Timeout)
+        );
         return new MemberStats(responses[0], responses[1], due);
     }
 

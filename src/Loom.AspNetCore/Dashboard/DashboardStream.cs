@@ -20,9 +20,8 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
             context.RequestAborted,
             stopping
         );
-        string? user = await caller().Auth.RequireUserAsync(ending.Token).ConfigureAwait(false);
-        string? limited =
-            user is null || await DashboardCall.IsRootAsync(caller(), ending.Token).ConfigureAwait(false) ? null : user;
+        string? user = await caller().Auth.RequireUserAsync(ending.Token);
+        string? limited = user is null || await DashboardCall.IsRootAsync(caller(), ending.Token) ? null : user;
         budget.Take(limited);
         try
         {
@@ -32,10 +31,10 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
             for (PageFrame? frame = null; ; )
             {
                 ending.CancelAfter(Timeout);
-                frame = await sampler.NextAsync(frame).WaitAsync(ending.Token).ConfigureAwait(false);
-                byte[] shown = await ChooseAsync(frame, caller(), ending.Token).ConfigureAwait(false);
-                await context.Response.Body.WriteAsync(shown, ending.Token).ConfigureAwait(false);
-                await context.Response.Body.FlushAsync(ending.Token).ConfigureAwait(false);
+                frame = await sampler.NextAsync(frame).WaitAsync(ending.Token);
+                byte[] shown = await ChooseAsync(frame, caller(), ending.Token);
+                await context.Response.Body.WriteAsync(shown, ending.Token);
+                await context.Response.Body.FlushAsync(ending.Token);
             }
         }
         finally
@@ -48,9 +47,7 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
     {
         try
         {
-            return await DashboardCall.IsRootAsync(caller, token).ConfigureAwait(false)
-                ? frame.ForRoot
-                : frame.ForUsers;
+            return await DashboardCall.IsRootAsync(caller, token) ? frame.ForRoot : frame.ForUsers;
         }
         catch (LoomException unknown) when (unknown.Code == LoomErrorCode.StateAwaited)
         {

@@ -87,7 +87,7 @@ internal sealed class LoomDashboard
             if (rest.StartsWith(Api, StringComparison.Ordinal))
             {
                 DashboardGuard.RequireOwnPage(context.Request);
-                await CallAsync(context, rest[Api.Length..]).ConfigureAwait(false);
+                await CallAsync(context, rest[Api.Length..]);
             }
             else if (rest.Length == 0 && context.Request.Path.Value!.EndsWith('/'))
             {
@@ -96,9 +96,7 @@ internal sealed class LoomDashboard
             }
             else
             {
-                await DashboardAssets
-                    .SendAsync(context, rest.Length == 0 ? DashboardAssets.Index : rest)
-                    .ConfigureAwait(false);
+                await DashboardAssets.SendAsync(context, rest.Length == 0 ? DashboardAssets.Index : rest);
             }
         }
         catch (Exception exception)
@@ -106,7 +104,7 @@ internal sealed class LoomDashboard
         {
             if (!context.Response.HasStarted && !context.RequestAborted.IsCancellationRequested)
             {
-                await RefuseAsync(context.Response, exception).ConfigureAwait(false);
+                await RefuseAsync(context.Response, exception);
             }
         }
     }
@@ -115,7 +113,7 @@ internal sealed class LoomDashboard
     {
         if (name == "stream")
         {
-            await stream.RunAsync(context, () => CallerOf(context)).ConfigureAwait(false);
+            await stream.RunAsync(context, () => CallerOf(context));
             return;
         }
 
@@ -124,16 +122,16 @@ internal sealed class LoomDashboard
         ILoomReplica caller = name == "login" ? anonymous : CallerOf(context);
         if (name != "login")
         {
-            await caller.Auth.RequireUserAsync(limit.Token).ConfigureAwait(false);
+            await caller.Auth.RequireUserAsync(limit.Token);
         }
 
         JsonBody sent = new(context.Request.BodyReader, requests.Of(context), Timeout);
         try
         {
-            JsonElement body = await DashboardCall.ReadBodyAsync(sent, limit.Token).ConfigureAwait(false);
+            JsonElement body = await DashboardCall.ReadBodyAsync(sent, limit.Token);
             DashboardCall call = new(caller, body, limit.Token);
-            JsonObject result = await RespondAsync(name, call, context.Connection).ConfigureAwait(false);
-            await SendAsync(context.Response, result, limit.Token).ConfigureAwait(false);
+            JsonObject result = await RespondAsync(name, call, context.Connection);
+            await SendAsync(context.Response, result, limit.Token);
         }
         finally
         {
@@ -159,7 +157,7 @@ internal sealed class LoomDashboard
         byte[] bytes = Encoding.UTF8.GetBytes(result.ToJsonString());
         if (!responses.TryHold(response, bytes.Length))
         {
-            throw DashboardRefusal.Busy("answers");
+            throw DashboardRefusal.Busy("responses");
         }
 
         response.ContentType = "application/json";
@@ -168,17 +166,17 @@ internal sealed class LoomDashboard
 
     private async Task<JsonObject> ReadInTurnAsync(string name, DashboardCall call)
     {
-        using AsyncLock.Scope held = await turns.AcquireAsync(call.Token).ConfigureAwait(false);
+        using AsyncLock.Scope held = await turns.AcquireAsync(call.Token);
         return name switch
         {
             "ping" => [],
             "keys" => DashboardKeys.List(call),
             "value" => DashboardKeys.Value(call),
-            "history" => await DashboardHistory.ReadAsync(call).ConfigureAwait(false),
-            "leases" => await lists.LeasesAsync(call).ConfigureAwait(false),
-            "locks" => await lists.LocksAsync(call).ConfigureAwait(false),
-            "queues" => await DashboardJobs.QueuesAsync(call).ConfigureAwait(false),
-            "jobs" => await DashboardJobs.ListAsync(call).ConfigureAwait(false),
+            "history" => await DashboardHistory.ReadAsync(call),
+            "leases" => await lists.LeasesAsync(call),
+            "locks" => await lists.LocksAsync(call),
+            "queues" => await DashboardJobs.QueuesAsync(call),
+            "jobs" => await DashboardJobs.ListAsync(call),
             _ => throw new DashboardRefusal(
                 StatusCodes.Status404NotFound,
                 "This member has no such call. Reload the page."

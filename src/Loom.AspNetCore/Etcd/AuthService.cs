@@ -34,7 +34,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthStatus status = await auth.StatusAsync(CancellationToken.None).ConfigureAwait(false);
+            AuthStatus status = await auth.StatusAsync(CancellationToken.None);
             return new Wire.AuthStatusResponse
             {
                 Header = headers.At(status.Revision),
@@ -57,7 +57,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
             {
                 AllowsLocal = http.Request.Headers.ContainsKey(Logins.AllowLocalHeader),
             };
-            AuthToken token = await logins.LogInAsync(auth, login, context.CancellationToken).ConfigureAwait(false);
+            AuthToken token = await logins.LogInAsync(auth, login, context.CancellationToken);
             return new Wire.AuthenticateResponse { Header = headers.At(token.Revision), Token = token.Text };
         });
 
@@ -77,7 +77,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthNames roles = await auth.GetUserAsync(request.Name, CancellationToken.None).ConfigureAwait(false);
+            AuthNames roles = await auth.GetUserAsync(request.Name, CancellationToken.None);
             return new Wire.AuthUserGetResponse { Header = headers.At(roles.Revision), Roles = { roles.Names } };
         });
 
@@ -86,7 +86,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthNames users = await auth.ListUsersAsync(CancellationToken.None).ConfigureAwait(false);
+            AuthNames users = await auth.ListUsersAsync(CancellationToken.None);
             return new Wire.AuthUserListResponse { Header = headers.At(users.Revision), Users = { users.Names } };
         });
 
@@ -145,7 +145,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthPermissions role = await auth.GetRoleAsync(request.Role, CancellationToken.None).ConfigureAwait(false);
+            AuthPermissions role = await auth.GetRoleAsync(request.Role, CancellationToken.None);
             return new Wire.AuthRoleGetResponse
             {
                 Header = headers.At(role.Revision),
@@ -158,7 +158,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context
     ) => ReadAsync(context, async auth =>
         {
-            AuthNames roles = await auth.ListRolesAsync(CancellationToken.None).ConfigureAwait(false);
+            AuthNames roles = await auth.ListRolesAsync(CancellationToken.None);
             return new Wire.AuthRoleListResponse { Header = headers.At(roles.Revision), Roles = { roles.Names } };
         });
 
@@ -216,7 +216,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
         ServerCallContext context,
         Func<ILoomAuth, ValueTask<Revision>> call,
         Func<Wire.ResponseHeader, T> response
-    ) => ReadAsync(context, async auth => response(headers.At(await call(auth).ConfigureAwait(false))));
+    ) => ReadAsync(context, async auth => response(headers.At(await call(auth))));
 
     private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomAuth, Task<T>> call) =>
         call(callers.For(context).Auth);

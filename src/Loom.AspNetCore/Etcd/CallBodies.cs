@@ -8,7 +8,7 @@ namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
 /// What stands between each gRPC method and its client: requests are measured (<see cref="MeasuredRequests"/>), and
-/// answers are paced (<see cref="PacedResponse"/>). Calls of the JSON gateway reach a method without it: the gateway does
+/// responses are paced (<see cref="PacedResponse"/>). Calls of the JSON gateway reach a method without it: the gateway does
 /// both itself.
 /// </summary>
 internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
@@ -67,7 +67,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
     {
         try
         {
-            await next(context).ConfigureAwait(false);
+            await next(context);
         }
         finally
         {
@@ -76,7 +76,7 @@ internal sealed class CallBodies(RequestBudget budget, EtcdLimits limits)
 
         if (!response.IsSmall)
         {
-            await response.FinishAsync(context.RequestAborted).ConfigureAwait(false);
+            await response.FinishAsync(context.RequestAborted);
         }
     }
 }

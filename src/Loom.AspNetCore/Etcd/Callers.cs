@@ -28,17 +28,17 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
     public async ValueTask<ILoomReplica> RequireUserAsync(ServerCallContext context)
     {
         ILoomReplica caller = For(context);
-        await caller.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);
+        await caller.Auth.RequireUserAsync(CancellationToken.None);
         return caller;
     }
 
-    /// <summary>For what only root may do, if something else is answered before the store checks the
+    /// <summary>For what only root may do, if something else is returned before the store checks the
     /// permission.</summary>
     /// <exception cref="LoomException">The caller is not root.</exception>
     public async ValueTask<ILoomReplica> RequireRootAsync(ServerCallContext context)
     {
         ILoomReplica caller = For(context);
-        await caller.Auth.RequireRootAsync(CancellationToken.None).ConfigureAwait(false);
+        await caller.Auth.RequireRootAsync(CancellationToken.None);
         return caller;
     }
 

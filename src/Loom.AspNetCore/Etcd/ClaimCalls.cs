@@ -16,9 +16,7 @@ internal static class ClaimCalls
     private static readonly TimeSpan OwnTime = TimeSpan.FromSeconds(60);
 
     public static async Task<long> LeaseAsync(ILoomReplica store, long lease) =>
-        lease != 0
-            ? lease
-            : (await store.Leases.GrantAsync(OwnTime, 0, CancellationToken.None).ConfigureAwait(false)).Id;
+        lease != 0 ? lease : (await store.Leases.GrantAsync(OwnTime, 0, CancellationToken.None)).Id;
 
     /// <summary>
     /// Waits for the first place. A campaigner's <paramref name="value"/> replaces what its lease's claim said before;
@@ -35,7 +33,7 @@ internal static class ClaimCalls
     )
     {
         LockQueue line = new(store, name);
-        long id = await LeaseAsync(store, lease).ConfigureAwait(false);
+        long id = await LeaseAsync(store, lease);
         ByteString key = UnsafeByteOperations.UnsafeWrap(line.KeyOf(id));
         LockEntry? claim = null;
         bool won = false;
@@ -44,7 +42,7 @@ internal static class ClaimCalls
         {
             // No cancellation token: if the write's outcome were unknown, the call could not take the claim back. The
             // store bounds the wait.
-            claim = await line.EnterAsync(id, value ?? default, CancellationToken.None).ConfigureAwait(false);
+            claim = await line.EnterAsync(id, value ?? default, CancellationToken.None);
             if (claim.Entered)
             {
                 shared.Entered(key);
@@ -54,13 +52,13 @@ internal static class ClaimCalls
                 !claim.Entered
                 && value is { } said
                 && !claim.Value.Span.SequenceEqual(said.Span)
-                && !(await line.ProclaimAsync(claim, said, CancellationToken.None).ConfigureAwait(false)).Holds
+                && !(await line.ProclaimAsync(claim, said, CancellationToken.None)).Holds
             )
             {
                 throw ClaimError.NotLeader();
             }
 
-            Revision first = await line.WaitAsync(claim, ending).ConfigureAwait(false);
+            Revision first = await line.WaitAsync(claim, ending);
             won = true;
             return (claim, first);
         }
@@ -68,7 +66,7 @@ internal static class ClaimCalls
         {
             if (shared.Leave(key, won) || (!won && lease == 0))
             {
-                await GiveUpAsync(store, line, claim, ownLease: lease == 0 ? id : 0).ConfigureAwait(false);
+                await GiveUpAsync(store, line, claim, ownLease: lease == 0 ? id : 0);
             }
         }
     }
@@ -79,11 +77,11 @@ internal static class ClaimCalls
         {
             if (ownLease != 0)
             {
-                await store.Leases.RevokeAsync(ownLease, CancellationToken.None).ConfigureAwait(false);
+                await store.Leases.RevokeAsync(ownLease, CancellationToken.None);
             }
             else if (claim is not null)
             {
-                await line.LeaveAsync(claim, CancellationToken.None).ConfigureAwait(false);
+                await line.LeaveAsync(claim, CancellationToken.None);
             }
         }
         catch (LoomException)

@@ -23,12 +23,10 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     {
         if (request.Linearizable)
         {
-            await store.ReadBarrierAsync(CancellationToken.None).ConfigureAwait(false);
+            await store.ReadBarrierAsync(CancellationToken.None);
         }
 
-        Wire.MemberListResponse response = new() { Header = headers.WithoutRevision() };
-        response.Members.AddRange(Members());
-        return response;
+        return new Wire.MemberListResponse { Header = headers.WithoutRevision(), Members = { Members() } };
     }
 
     /// <summary>
@@ -43,9 +41,8 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
         ILoomCluster cluster = callers.For(context).Cluster;
         MemberId id = RaftNode.NewMemberId();
         MemberRole role = request.IsLearner ? MemberRole.Learner : MemberRole.Joining;
-        await ChangeAsync(cluster, MemberStep.Add(id, "", "", role, UrlsOf(request.PeerURLs))).ConfigureAwait(false);
-        Wire.MemberAddResponse response = new() { Header = headers.WithoutRevision() };
-        response.Members.AddRange(Members());
+        await ChangeAsync(cluster, MemberStep.Add(id, "", "", role, UrlsOf(request.PeerURLs)));
+        Wire.MemberAddResponse response = new() { Header = headers.WithoutRevision(), Members = { Members() } };
         response.Member = response.Members.FirstOrDefault(member => member.ID == id.Value)
             ?? throw new RpcException(new Status(StatusCode.NotFound, EtcdError.MemberNotFound));
         return response;
@@ -56,11 +53,8 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
         ServerCallContext context
     )
     {
-        await ChangeAsync(callers.For(context).Cluster, MemberStep.Remove(new MemberId(request.ID)))
-            .ConfigureAwait(false);
-        Wire.MemberRemoveResponse response = new() { Header = headers.WithoutRevision() };
-        response.Members.AddRange(Members());
-        return response;
+        await ChangeAsync(callers.For(context).Cluster, MemberStep.Remove(new MemberId(request.ID)));
+        return new Wire.MemberRemoveResponse { Header = headers.WithoutRevision(), Members = { Members() } };
     }
 
     public override async Task<Wire.MemberUpdateResponse> MemberUpdate(
@@ -69,10 +63,8 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
     )
     {
         MemberStep step = MemberStep.Update(new MemberId(request.ID), UrlsOf(request.PeerURLs));
-        await ChangeAsync(callers.For(context).Cluster, step).ConfigureAwait(false);
-        Wire.MemberUpdateResponse response = new() { Header = headers.WithoutRevision() };
-        response.Members.AddRange(Members());
-        return response;
+        await ChangeAsync(callers.For(context).Cluster, step);
+        return new Wire.MemberUpdateResponse { Header = headers.WithoutRevision(), Members = { Members() } };
     }
 
     public override async Task<Wire.MemberPromoteResponse> MemberPromote(
@@ -86,20 +78,16 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
             throw new RpcException(new Status(StatusCode.FailedPrecondition, EtcdError.NotALearner));
         }
 
-        await ChangeAsync(callers.For(context).Cluster, MemberStep.Promote(id)).ConfigureAwait(false);
-        Wire.MemberPromoteResponse response = new() { Header = headers.WithoutRevision() };
-        response.Members.AddRange(Members());
-        return response;
+        await ChangeAsync(callers.For(context).Cluster, MemberStep.Promote(id));
+        return new Wire.MemberPromoteResponse { Header = headers.WithoutRevision(), Members = { Members() } };
     }
 
     /// <summary>etcd's calls have no field for a reason, and etcd lets a cluster shrink.</summary>
     private static async Task ChangeAsync(ILoomCluster cluster, MemberStep step) =>
-        _ = await cluster
-            .ChangeAsync(
-                new MembershipChange([step]) { AcceptRisk = MembershipChange.EtcdReason },
-                CancellationToken.None
-            )
-            .ConfigureAwait(false);
+        _ = await cluster.ChangeAsync(
+            new MembershipChange([step]) { AcceptRisk = MembershipChange.EtcdReason },
+            CancellationToken.None
+        );
 
     /// <summary>Peer URLs as etcd takes them: at least one, each with a scheme and a port.</summary>
     private static string[] UrlsOf(IEnumerable<string> given)
@@ -123,9 +111,8 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
         return status.Configuration.Members.Select(member => Translate(member, status.Raft));
     }
 
-    private Wire.Member Translate(Member member, RaftNodeStatus raft)
-    {
-        Wire.Member translated = new()
+    private Wire.Member Translate(Member member, RaftNodeStatus raft) =>
+        new()
         {
             ID = member.Id.Value,
 
@@ -134,9 +121,7 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
 
             // A standby serves everything a voter serves. Shown as a learner, Go's clients would refuse to use it.
             IsLearner = member.Role is MemberRole.Learner or MemberRole.Joining,
+            PeerURLs = { member.PeerUrls },
+            ClientURLs = { addresses.Of(member, raft) },
         };
-        translated.PeerURLs.AddRange(member.PeerUrls);
-        translated.ClientURLs.AddRange(addresses.Of(member, raft));
-        return translated;
-    }
 }

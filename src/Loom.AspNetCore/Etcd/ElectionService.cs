@@ -16,16 +16,14 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
     public override Task<Wire.CampaignResponse> Campaign(Wire.CampaignRequest request, ServerCallContext context) =>
         streams.RunAsync(context, async ending =>
         {
-            (LockEntry claim, _) = await ClaimCalls
-                .WinAsync(
-                    callers.For(context),
-                    shared,
-                    request.Name.Memory,
-                    request.Lease,
-                    request.Value.Memory,
-                    ending.Token
-                )
-                .ConfigureAwait(false);
+            (LockEntry claim, _) = await ClaimCalls.WinAsync(
+                callers.For(context),
+                shared,
+                request.Name.Memory,
+                request.Lease,
+                request.Value.Memory,
+                ending.Token
+            );
 
             // As etcd's: the header is that of the claim, however long it waited.
             return new Wire.CampaignResponse { Header = headers.At(claim.Revision), Leader = Key(request.Name, claim) };
@@ -34,13 +32,11 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
     public override async Task<Wire.ProclaimResponse> Proclaim(Wire.ProclaimRequest request, ServerCallContext context)
     {
         LockEntry claim = Claimed(request.Leader);
-        LockEntry kept = claim with
-        {
-            Lease = await ClaimCalls.LeaseAsync(callers.For(context), claim.Lease).ConfigureAwait(false),
-        };
-        (bool holds, Revision revision) = await new LockQueue(callers.For(context), request.Leader.Name.Memory)
-            .ProclaimAsync(kept, request.Value.Memory, CancellationToken.None)
-            .ConfigureAwait(false);
+        LockEntry kept = claim with { Lease = await ClaimCalls.LeaseAsync(callers.For(context), claim.Lease) };
+        (bool holds, Revision revision) = await new LockQueue(
+            callers.For(context),
+            request.Leader.Name.Memory
+        ).ProclaimAsync(kept, request.Value.Memory, CancellationToken.None);
         return holds ? new Wire.ProclaimResponse { Header = headers.At(revision) } : throw ClaimError.NotLeader();
     }
 
@@ -48,17 +44,19 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
     {
         // Who does not lead any more has nothing to resign from, and that is no error.
         LockEntry claim = Claimed(request.Leader);
-        (_, Revision revision) = await new LockQueue(callers.For(context), claim.Key)
-            .LeaveAsync(claim, CancellationToken.None)
-            .ConfigureAwait(false);
+        (_, Revision revision) = await new LockQueue(callers.For(context), claim.Key).LeaveAsync(
+            claim,
+            CancellationToken.None
+        );
         return new Wire.ResignResponse { Header = headers.At(revision) };
     }
 
     public override async Task<Wire.LeaderResponse> Leader(Wire.LeaderRequest request, ServerCallContext context)
     {
-        LeaderSeen? seen = await new LockQueue(callers.For(context), request.Name.Memory)
-            .FirstAsync(null, CancellationToken.None)
-            .ConfigureAwait(false);
+        LeaderSeen? seen = await new LockQueue(callers.For(context), request.Name.Memory).FirstAsync(
+            null,
+            CancellationToken.None
+        );
         return Response(seen ?? throw ClaimError.Unknown(ClaimError.NoLeader));
     }
 
@@ -70,12 +68,10 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
     ) => streams.RunAsync(context, async ending =>
         {
             await foreach (
-                LeaderSeen seen in new LockQueue(callers.For(context), request.Name.Memory)
-                    .ObserveAsync(ending.Token)
-                    .ConfigureAwait(false)
+                LeaderSeen seen in new LockQueue(callers.For(context), request.Name.Memory).ObserveAsync(ending.Token)
             )
             {
-                await responseStream.WriteAsync(Response(seen), ending.Token).ConfigureAwait(false);
+                await responseStream.WriteAsync(Response(seen), ending.Token);
             }
         });
 

@@ -28,8 +28,8 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         try
         {
             headers.RequireLeaderIfAsked(context);
-            await formation.PassAsync(context).ConfigureAwait(false);
-            TResponse response = await continuation(request, context).ConfigureAwait(false);
+            await formation.PassAsync(context);
+            TResponse response = await continuation(request, context);
             metrics.Sent((IMessage)response);
             call.End(context.Status.StatusCode);
             CallSpans.End(span, context.Status.StatusCode);
@@ -72,7 +72,7 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         try
         {
             headers.RequireLeaderIfAsked(context);
-            await stream().ConfigureAwait(false);
+            await stream();
             call.End(context.Status.StatusCode);
         }
         catch (LoomException exception)

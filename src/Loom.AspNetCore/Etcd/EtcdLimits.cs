@@ -9,7 +9,7 @@ namespace Loom.AspNetCore.Etcd;
 internal sealed record EtcdLimits
 {
     /// <summary>
-    /// How far beyond <see cref="MaxRequestBytes"/> gRPC itself still takes a message: etcd answers with two codes, one
+    /// How far beyond <see cref="MaxRequestBytes"/> gRPC itself still takes a message: etcd responds with two codes, one
     /// per limit.
     /// </summary>
     public const int GrpcOverheadBytes = 512 * 1024;
@@ -42,7 +42,7 @@ internal sealed record EtcdLimits
             nameof(ResponseMemoryBytes),
             256L << 20,
             OptionText.Bytes,
-            "memory for all large answers that are read and sent at a moment, in bytes; beyond it they wait for each other"
+            "memory for all large responses that are read and sent at a moment, in bytes; beyond it they wait for each other"
         )
         {
             Least = 1 << 20,

@@ -56,7 +56,7 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
                 );
             }
 
-            await Task.Delay(Pause, context.CancellationToken).ConfigureAwait(false);
+            await Task.Delay(Pause, context.CancellationToken);
         }
 
         formed = true;

@@ -9,7 +9,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <summary>
 /// etcd's KV: each method is one translation, one call, one translation.
 /// The calls get no token: cancelling would stop only the waiting, the store bounds that itself (5 s + 2 election
-/// timeouts), and gRPC answers a passed deadline.
+/// timeouts), and gRPC handles a passed deadline.
 /// </summary>
 internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimits limits, ResponseBudget responses)
     : Wire.KV.KVBase
@@ -22,13 +22,12 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         try
         {
             result = await ReadAsync(request.Serializable, (store, query), static (read, consistency) =>
-                    read.store.RangeAsync(read.query, consistency, CancellationToken.None)
-                )
-                .ConfigureAwait(false);
+                read.store.RangeAsync(read.query, consistency, CancellationToken.None)
+            );
         }
         catch (ResponseTooLargeException large)
         {
-            result = await ReadLargeAsync(store, query, large.Bytes, context).ConfigureAwait(false);
+            result = await ReadLargeAsync(store, query, large.Bytes, context);
         }
 
         Wire.RangeResponse response = new() { Header = headers.At(result.Revision) };
@@ -41,7 +40,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         ILoomReplica store = callers.For(context);
         PutOperation put = RequestTranslation.Put(request);
         RequireSize(request);
-        PutResult result = await store.PutAsync(put, CancellationToken.None).ConfigureAwait(false);
+        PutResult result = await store.PutAsync(put, CancellationToken.None);
         return ResponseTranslation.Put(request, result, headers.At(result.Revision));
     }
 
@@ -54,8 +53,8 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         DeleteOperation delete = RequestTranslation.Delete(request);
         RequireSize(request);
         DeleteResult result = delete is { PreviousValues: true, Range.IsSingle: false }
-            ? await DeleteAsync(store, delete, context).ConfigureAwait(false)
-            : await store.DeleteAsync(delete, CancellationToken.None).ConfigureAwait(false);
+            ? await DeleteAsync(store, delete, context)
+            : await store.DeleteAsync(delete, CancellationToken.None);
         return ResponseTranslation.Delete(request, result, headers.At(result.Revision));
     }
 
@@ -69,13 +68,12 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         {
             bool isSerializable = RequestTranslation.IsSerializable(request);
             result = await ReadAsync(isSerializable, (store, transaction), static (read, consistency) =>
-                    read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
-                )
-                .ConfigureAwait(false);
+                read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
+            );
         }
         catch (ResponseTooLargeException large)
         {
-            result = await TransactLargeAsync(store, transaction, large.Bytes, context).ConfigureAwait(false);
+            result = await TransactLargeAsync(store, transaction, large.Bytes, context);
         }
 
         return ResponseTranslation.Txn(request, result, headers.At(result.Revision));
@@ -87,29 +85,33 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     )
     {
         ILoomReplica store = callers.For(context);
-        Revision revision = await store
-            .Maintenance.CompactAsync(new Revision(request.Revision), request.Physical, CancellationToken.None)
-            .ConfigureAwait(false);
+        Revision revision = await store.Maintenance.CompactAsync(
+            new Revision(request.Revision),
+            request.Physical,
+            CancellationToken.None
+        );
         return new Wire.CompactionResponse { Header = headers.At(revision) };
     }
 
-    /// <summary>A delete of a range that answers with what it deleted.</summary>
+    /// <summary>A delete of a range that responds with what it deleted.</summary>
     private async Task<DeleteResult> DeleteAsync(ILoomReplica store, DeleteOperation delete, ServerCallContext context)
     {
         try
         {
-            return await store
-                .DeleteAsync(delete with { MaxBytes = ResponseBudget.SmallBytes }, CancellationToken.None)
-                .ConfigureAwait(false);
+            return await store.DeleteAsync(
+                delete with
+                {
+                    MaxBytes = ResponseBudget.SmallBytes,
+                },
+                CancellationToken.None
+            );
         }
         catch (ResponseTooLargeException large)
         {
             // It was not proposed.
-            return await responses
-                .WriteAsync(context, large.Bytes, bytes =>
-                    store.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
-                )
-                .ConfigureAwait(false);
+            return await responses.WriteAsync(context, large.Bytes, bytes =>
+                store.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
+            );
         }
     }
 
@@ -166,11 +168,11 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     {
         try
         {
-            return await run(read, ReadConsistency.Local).ConfigureAwait(false);
+            return await run(read, ReadConsistency.Local);
         }
         catch (LoomException future) when (future.Code == LoomErrorCode.FutureRevision)
         {
-            return await run(read, ReadConsistency.Linearizable).ConfigureAwait(false);
+            return await run(read, ReadConsistency.Linearizable);
         }
     }
 }

@@ -8,7 +8,7 @@ using Wire = Loom.AspNetCore.Etcd.Protos;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// etcd's Lease: each method is one translation and one call; any member answers, and renewals of all streams of this
+/// etcd's Lease: each method is one translation and one call; any member responds, and renewals of all streams of this
 /// one go into the log together.
 /// </summary>
 internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenStreams streams) : Wire.Lease.LeaseBase
@@ -32,8 +32,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
                 TimeSpan.FromSeconds(Math.Clamp(request.TTL, 0, MostSeconds)),
                 request.ID,
                 CancellationToken.None
-            )
-            .ConfigureAwait(false);
+            );
         return new Wire.LeaseGrantResponse
         {
             Header = headers.At(lease.Revision),
@@ -49,15 +48,13 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     {
         return new Wire.LeaseRevokeResponse
         {
-            Header = headers.At(
-                await callers.For(context).Leases.RevokeAsync(request.ID, CancellationToken.None).ConfigureAwait(false)
-            ),
+            Header = headers.At(await callers.For(context).Leases.RevokeAsync(request.ID, CancellationToken.None)),
         };
     }
 
     /// <summary>
     /// One response per request, in their order; many may be under way at a time. A half-close ends the stream once all
-    /// are answered (unlike a watch's). A renewal that fails ends it with the error, as etcd's does:
+    /// have their responses (unlike a watch's). A renewal that fails ends it with the error, as etcd's does:
     /// the client then looks for another member, and its leases live on until they are due.
     /// </summary>
     public override Task LeaseKeepAlive(
@@ -79,8 +76,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     {
         LeaseState lease = await callers
             .For(context)
-            .Leases.TimeToLiveAsync(request.ID, request.Keys, CancellationToken.None)
-            .ConfigureAwait(false);
+            .Leases.TimeToLiveAsync(request.ID, request.Keys, CancellationToken.None);
         Wire.LeaseTimeToLiveResponse response = new()
         {
             Header = headers.At(lease.Revision),
@@ -102,7 +98,7 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         ServerCallContext context
     )
     {
-        LeaseList list = await callers.For(context).Leases.ListAsync(CancellationToken.None).ConfigureAwait(false);
+        LeaseList list = await callers.For(context).Leases.ListAsync(CancellationToken.None);
         Wire.LeaseLeasesResponse response = new() { Header = headers.At(list.Revision) };
         response.Leases.Add(list.Ids.Select(id => new Wire.LeaseStatus { ID = id }));
         return response;
@@ -122,19 +118,19 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
         Task reading = ReadAsync(store, requests, results.Writer, ending.Token);
         try
         {
-            await SendAsync(results.Reader, responses, body, ending.Token).ConfigureAwait(false);
+            await SendAsync(results.Reader, responses, body, ending.Token);
             ending.Token.ThrowIfCancellationRequested();
         }
         finally
         {
-            await ending.CancelAsync().ConfigureAwait(false);
-            await reading.ConfigureAwait(false);
+            await ending.CancelAsync();
+            await reading;
         }
     }
 
     /// <summary>
-    /// What one log entry renewed is answered in one packet, as far as it is next in order: nothing is held back for an
-    /// answer that is not there yet.
+    /// What one log entry renewed is sent back in one packet, as far as it is next in order: nothing is held back for an
+    /// response that is not there yet.
     /// </summary>
     private async Task SendAsync(
         ChannelReader<Task<LeaseRenewal>> results,
@@ -144,17 +140,17 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     )
     {
         responses.WriteOptions = Unflushed;
-        while (await results.WaitToReadAsync(ending).ConfigureAwait(false))
+        while (await results.WaitToReadAsync(ending))
         {
             bool isHeldBack = false;
             while (results.TryRead(out Task<LeaseRenewal>? result))
             {
                 if (isHeldBack && !result.IsCompleted)
                 {
-                    await body.FlushAsync(ending).ConfigureAwait(false);
+                    await body.FlushAsync(ending);
                 }
 
-                LeaseRenewal lease = await result.WaitAsync(ending).ConfigureAwait(false);
+                LeaseRenewal lease = await result.WaitAsync(ending);
 
                 // Of a lease that is gone the field is absent, in JSON too: clients take anything else there for a
                 // lease that lives.
@@ -164,11 +160,11 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
                     ID = lease.Id,
                     TTL = (long)lease.TimeToLive.TotalSeconds,
                 };
-                await responses.WriteAsync(response, ending).ConfigureAwait(false);
+                await responses.WriteAsync(response, ending);
                 isHeldBack = true;
             }
 
-            await body.FlushAsync(ending).ConfigureAwait(false);
+            await body.FlushAsync(ending);
         }
     }
 
@@ -184,14 +180,14 @@ internal sealed class LeaseService(Callers callers, HeaderSource headers, OpenSt
     {
         try
         {
-            while (await requests.MoveNext(cancellationToken).ConfigureAwait(false))
+            while (await requests.MoveNext(cancellationToken))
             {
                 // Not with the stream's token: the renewal is on its way, and each such wait would cost more than the
                 // rest of it.
                 Task<LeaseRenewal> result = store
                     .Leases.KeepAliveAsync(requests.Current.ID, CancellationToken.None)
                     .AsTask();
-                await results.WriteAsync(result, cancellationToken).ConfigureAwait(false);
+                await results.WriteAsync(result, cancellationToken);
             }
 
             results.Complete();

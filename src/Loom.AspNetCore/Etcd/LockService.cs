@@ -15,9 +15,14 @@ internal sealed class LockService(Callers callers, HeaderSource headers, OpenStr
     public override Task<Wire.LockResponse> Lock(Wire.LockRequest request, ServerCallContext context) =>
         streams.RunAsync(context, async ending =>
         {
-            (LockEntry claim, Revision first) = await ClaimCalls
-                .WinAsync(callers.For(context), shared, request.Name.Memory, request.Lease, null, ending.Token)
-                .ConfigureAwait(false);
+            (LockEntry claim, Revision first) = await ClaimCalls.WinAsync(
+                callers.For(context),
+                shared,
+                request.Name.Memory,
+                request.Lease,
+                null,
+                ending.Token
+            );
             return new Wire.LockResponse
             {
                 Header = headers.At(first),
@@ -30,8 +35,7 @@ internal sealed class LockService(Callers callers, HeaderSource headers, OpenStr
     {
         DeleteResult result = await callers
             .For(context)
-            .DeleteAsync(KeyRange.Single(request.Key.Memory), CancellationToken.None)
-            .ConfigureAwait(false);
+            .DeleteAsync(KeyRange.Single(request.Key.Memory), CancellationToken.None);
         return new Wire.UnlockResponse { Header = headers.At(result.Revision) };
     }
 }

@@ -44,8 +44,8 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         try
         {
             return request.AllowsLocal
-                ? await WithFallbackAsync(auth, request, cancellationToken).ConfigureAwait(false)
-                : await WithQuorumAsync(auth, request, cancellationToken).ConfigureAwait(false);
+                ? await WithFallbackAsync(auth, request, cancellationToken)
+                : await WithQuorumAsync(auth, request, cancellationToken);
         }
         catch (LoomException exception)
             when (exception.Code is LoomErrorCode.AuthenticationFailed or LoomErrorCode.NoPasswordUser)
@@ -59,13 +59,11 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
     {
         if (signed is null)
         {
-            return await auth.AuthenticateAsync(request.User, request.Password, request.Origin, token)
-                .ConfigureAwait(false);
+            return await auth.AuthenticateAsync(request.User, request.Password, request.Origin, token);
         }
 
         signed.RequireIssuer();
-        AuthStatus right = await auth.CheckPasswordAsync(request.User, request.Password, request.Origin, token)
-            .ConfigureAwait(false);
+        AuthStatus right = await auth.CheckPasswordAsync(request.User, request.Password, request.Origin, token);
         return new AuthToken(right.Revision, signed.Issue(request.User, right.AuthRevision));
     }
 
@@ -75,17 +73,16 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         timeout.CancelAfter(QuorumTimeout);
         try
         {
-            return await WithQuorumAsync(auth, request, timeout.Token).ConfigureAwait(false);
+            return await WithQuorumAsync(auth, request, timeout.Token);
         }
         catch (Exception exception) when (!token.IsCancellationRequested && IsUnavailable(exception))
         {
             AuthStatus right = await auth.CheckPasswordLocallyAsync(
-                    request.User,
-                    request.Password,
-                    request.Origin,
-                    token
-                )
-                .ConfigureAwait(false);
+                request.User,
+                request.Password,
+                request.Origin,
+                token
+            );
             if (line.TryTake())
             {
                 log.LogWarning(

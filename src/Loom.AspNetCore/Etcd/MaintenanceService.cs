@@ -1,4 +1,3 @@
-using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
@@ -15,10 +14,10 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     /// <summary>As etcd's.</summary>
     private const int SnapshotBlobBytes = 32 * 1024;
 
-    /// <summary>Local, like etcd's: a member without a quorum answers it too, and says so among the errors.</summary>
+    /// <summary>Local, like etcd's: a member without a quorum serves it too, and says so among the errors.</summary>
     public override async Task<Wire.StatusResponse> Status(Wire.StatusRequest request, ServerCallContext context)
     {
-        LoomStatus status = (await callers.RequireUserAsync(context).ConfigureAwait(false)).Status;
+        LoomStatus status = (await callers.RequireUserAsync(context)).Status;
         Wire.StatusResponse response = new()
         {
             Header = headers.At(status.Revision),
@@ -45,12 +44,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         response.Errors.Add(
             AlarmTranslation
                 .All(status.Alarms)
-                .Select(alarm =>
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"memberID:{alarm.MemberID} alarm:{AlarmTranslation.Name(alarm.Alarm)} "
-                    )
-                )
+                .Select(alarm => $"memberID:{alarm.MemberID} alarm:{AlarmTranslation.Name(alarm.Alarm)} ")
         );
 
         return response;
@@ -59,9 +53,10 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     public override async Task<Wire.HashKVResponse> HashKV(Wire.HashKVRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);
-        HashResult result = await store
-            .Maintenance.HashAsync(new Revision(request.Revision), context.CancellationToken)
-            .ConfigureAwait(false);
+        HashResult result = await store.Maintenance.HashAsync(
+            new Revision(request.Revision),
+            context.CancellationToken
+        );
         return new Wire.HashKVResponse
         {
             Header = headers.At(result.Revision),
@@ -76,10 +71,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     /// </summary>
     public override async Task<Wire.HashResponse> Hash(Wire.HashRequest request, ServerCallContext context)
     {
-        HashResult result = await callers
-            .For(context)
-            .Maintenance.HashAsync(default, context.CancellationToken)
-            .ConfigureAwait(false);
+        HashResult result = await callers.For(context).Maintenance.HashAsync(default, context.CancellationToken);
         return new Wire.HashResponse { Header = headers.At(result.Revision), Hash = result.Hash };
     }
 
@@ -92,7 +84,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         ServerCallContext context
     )
     {
-        await callers.For(context).Auth.RequireRootAsync(CancellationToken.None).ConfigureAwait(false);
+        await callers.For(context).Auth.RequireRootAsync(CancellationToken.None);
         return new Wire.DefragmentResponse();
     }
 
@@ -115,7 +107,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             is not (Wire.AlarmRequest.Types.AlarmAction.Activate or Wire.AlarmRequest.Types.AlarmAction.Deactivate)
         )
         {
-            Revision revision = await store.ReadBarrierAsync(CancellationToken.None).ConfigureAwait(false);
+            Revision revision = await store.ReadBarrierAsync(CancellationToken.None);
             return new Wire.AlarmResponse
             {
                 Header = headers.At(revision),
@@ -128,12 +120,12 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         foreach (AlarmKind kind in AlarmTranslation.Kinds(request.Alarm, raises))
         {
             Alarm? changed = raises
-                ? await store
-                    .Maintenance.RaiseAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
-                    .ConfigureAwait(false)
-                : await store
-                    .Maintenance.DisarmAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
-                    .ConfigureAwait(false);
+                ? await store.Maintenance.RaiseAlarmAsync(kind, new MemberId(request.MemberID), CancellationToken.None)
+                : await store.Maintenance.DisarmAlarmAsync(
+                    kind,
+                    new MemberId(request.MemberID),
+                    CancellationToken.None
+                );
             response.Header = headers.At(store.Status.Revision);
             if (changed is { } alarm && response.Alarms.Count == 0)
             {
@@ -157,30 +149,35 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     {
         ILoomReplica store = callers.For(context);
         await using LoomBackupStream backup = (LoomBackupStream)
-            await store.Maintenance.OpenBackupAsync(context.CancellationToken).ConfigureAwait(false);
+            await store.Maintenance.OpenBackupAsync(context.CancellationToken);
         byte[] blob = new byte[SnapshotBlobBytes],
             next = new byte[SnapshotBlobBytes];
-        int length = await backup
-            .ReadAtLeastAsync(blob, blob.Length, throwOnEndOfStream: false, context.CancellationToken)
-            .ConfigureAwait(false);
+        int length = await backup.ReadAtLeastAsync(
+            blob,
+            blob.Length,
+            throwOnEndOfStream: false,
+            context.CancellationToken
+        );
         while (length > 0)
         {
             // The last message must say so: a client that reads by remaining bytes would end too early, or never.
-            int following = await backup
-                .ReadAtLeastAsync(next, next.Length, throwOnEndOfStream: false, context.CancellationToken)
-                .ConfigureAwait(false);
+            int following = await backup.ReadAtLeastAsync(
+                next,
+                next.Length,
+                throwOnEndOfStream: false,
+                context.CancellationToken
+            );
             long remaining =
                 following == 0 ? 0 : Math.Max(following, backup.EstimatedBytes - backup.Position + following);
             await SendAsync(
-                    responseStream,
-                    new Wire.SnapshotResponse
-                    {
-                        Blob = ByteString.CopyFrom(blob, 0, length),
-                        RemainingBytes = (ulong)remaining,
-                    },
-                    context.CancellationToken
-                )
-                .ConfigureAwait(false);
+                responseStream,
+                new Wire.SnapshotResponse
+                {
+                    Blob = ByteString.CopyFrom(blob, 0, length),
+                    RemainingBytes = (ulong)remaining,
+                },
+                context.CancellationToken
+            );
             (blob, next, length) = (next, blob, following);
         }
     }
@@ -199,7 +196,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         timeout.CancelAfter(limits.ResponseTimeout);
         try
         {
-            await stream.WriteAsync(message, timeout.Token).ConfigureAwait(false);
+            await stream.WriteAsync(message, timeout.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -218,7 +215,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
         ServerCallContext context
     )
     {
-        ILoomReplica store = await callers.RequireRootAsync(context).ConfigureAwait(false);
+        ILoomReplica store = await callers.RequireRootAsync(context);
         LoomStatus status = store.Status;
         if (status.Raft.Leader != status.Raft.MemberId)
         {
@@ -230,9 +227,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             throw EtcdError.Refused(LoomErrorCode.BadMember);
         }
 
-        await store
-            .Cluster.TransferLeadershipAsync(new MemberId(request.TargetID), CancellationToken.None)
-            .ConfigureAwait(false);
+        await store.Cluster.TransferLeadershipAsync(new MemberId(request.TargetID), CancellationToken.None);
         return new Wire.MoveLeaderResponse();
     }
 }

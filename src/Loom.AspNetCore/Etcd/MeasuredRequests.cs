@@ -90,8 +90,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read) =>
-        Measure(await read.ConfigureAwait(false));
+    private async ValueTask<ReadResult> AwaitAsync(ValueTask<ReadResult> read) => Measure(await read);
 
     /// <summary>The rest of a large request.</summary>
     private async ValueTask<ReadResult> ReadOnAsync(CancellationToken cancellationToken)
@@ -100,7 +99,7 @@ internal sealed class MeasuredRequests(PipeReader inner, MessageShape shape, Req
         slow.CancelAfter(TimeSpan.FromMilliseconds(Math.Max(0, until - Environment.TickCount64)));
         try
         {
-            return Measure(await inner.ReadAsync(slow.Token).ConfigureAwait(false));
+            return Measure(await inner.ReadAsync(slow.Token));
         }
         catch (Exception exception)
         {

@@ -27,7 +27,7 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
     public Task RunAsync(ServerCallContext context, Func<CancellationTokenSource, Task> stream) =>
         RunAsync(context, async ending =>
         {
-            await stream(ending).ConfigureAwait(false);
+            await stream(ending);
             return true;
         });
 
@@ -50,7 +50,7 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
                 lifetime.ApplicationStopping,
                 leaderless
             );
-            return await call(ending).ConfigureAwait(false);
+            return await call(ending);
         }
         catch (OperationCanceledException) when (lifetime.ApplicationStopping.IsCancellationRequested)
         {
@@ -63,7 +63,7 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
     }
 
     /// <summary>
-    /// Ends all streams and waits until they are answered, no longer than a limit. So a client that does not read its
+    /// Ends all streams and waits until they have their responses, no longer than a limit. So a client that does not read its
     /// connection cannot hold up the stop.
     /// </summary>
     public async Task EndAsync(TimeSpan limit, CancellationToken cancellationToken)
@@ -81,9 +81,9 @@ internal sealed class OpenStreams(IHostApplicationLifetime lifetime, LeaderLoss 
             && !cancellationToken.IsCancellationRequested
         )
         {
-            await Task.Delay(Poll, CancellationToken.None).ConfigureAwait(false);
+            await Task.Delay(Poll, CancellationToken.None);
         }
 
-        await Task.Delay(Trailers, CancellationToken.None).ConfigureAwait(false);
+        await Task.Delay(Trailers, CancellationToken.None);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     // Below .NET's limit for large objects, so that a piece is collected soon.
     private const int PieceBytes = 64 * 1024;
 
-    // No time is taken for less: most answers and events are smaller, and the server's own buffers hold them.
+    // No time is taken for less: most responses and events are smaller, and the server's own buffers hold them.
     private const int SmallBytes = 16 * 1024;
 
     private readonly PipeWriter direct = body.Writer;
@@ -89,7 +89,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
 
         try
         {
-            await FlushInPiecesAsync(aborted).ConfigureAwait(false);
+            await FlushInPiecesAsync(aborted);
         }
         catch (Exception exception)
             when (exception is OperationCanceledException or IOException or InvalidOperationException)
@@ -146,7 +146,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
         written = 0;
         try
         {
-            FlushResult result = await FlushPieceAsync(cancellationToken).ConfigureAwait(false);
+            FlushResult result = await FlushPieceAsync(cancellationToken);
             while (!result.IsCompleted && !result.IsCanceled && pieces.TryDequeue(out ReadOnlyMemory<byte> piece))
             {
                 kept -= piece.Length;
@@ -155,7 +155,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
                 // two cores has two of them. What waits for it goes first.
                 await Task.Yield();
                 direct.Write(piece.Span);
-                result = await FlushPieceAsync(cancellationToken).ConfigureAwait(false);
+                result = await FlushPieceAsync(cancellationToken);
             }
 
             return result;
@@ -175,7 +175,7 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
         time.CancelAfter(timeout);
         try
         {
-            return await direct.FlushAsync(time.Token).ConfigureAwait(false);
+            return await direct.FlushAsync(time.Token);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

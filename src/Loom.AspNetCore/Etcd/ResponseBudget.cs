@@ -10,13 +10,13 @@ namespace Loom.AspNetCore.Etcd;
 internal sealed record ResponseCopies(int Number);
 
 /// <summary>
-/// The memory for responses that are read or on their way to a client. Small answers take nothing of it and never wait. A
+/// The memory for responses that are read or on their way to a client. Small responses take nothing of it and never wait. A
 /// larger one waits for its turn, and is refused when that takes too long. It gives its part back when the client has
 /// the response, or has gone. A quarter of the memory is for responses of a few values, so they never wait for long ranges.
 /// </summary>
 /// <param name="bytes">For all large responses together.</param>
 /// <param name="timeout">How long one waits for its turn.</param>
-/// <param name="collect">Lets the garbage collector return what answers held that have left. Null: a collection in the
+/// <param name="collect">Lets the garbage collector return what responses held that have left. Null: a collection in the
 /// background.</param>
 [SuppressMessage(
     "Design",
@@ -36,7 +36,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
 
     /// <summary>
     /// The collector has no reason of its own to hurry: it lets as much garbage come together as lived when it last
-    /// looked, and that may have been the largest response. So it is asked whenever answers have left that held half of
+    /// looked, and that may have been the largest response. So it is asked whenever responses have left that held half of
     /// the room. To serve those takes seconds of a core, and to collect them a tenth of that.
     /// </summary>
     private readonly long mostGarbage = bytes / 2;
@@ -60,7 +60,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         HoldAsync(context, needed, bytes => ReadInTurnAsync(bytes, read, context.CancellationToken));
 
     /// <summary>
-    /// The same of a write that answers so. It waits for other members, for seconds where there is no quorum, so it
+    /// The same of a write with such a response. It waits for other members, for seconds where there is no quorum, so it
     /// takes no reader's turn.
     /// </summary>
     public Task<T> WriteAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> write) =>
@@ -106,8 +106,8 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             ResponseMemory.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);
             try
             {
-                await WaitAsync(lease, copies * needed, context.CancellationToken).ConfigureAwait(false);
-                T result = await make(needed).ConfigureAwait(false);
+                await WaitAsync(lease, copies * needed, context.CancellationToken);
+                T result = await make(needed);
                 HoldUntilSent(call.Response, lease, copies * needed);
                 lease = null;
                 return result;
@@ -129,7 +129,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         CancellationToken cancellationToken
     )
     {
-        if (!await readers.WaitAsync(timeout, cancellationToken).ConfigureAwait(false))
+        if (!await readers.WaitAsync(timeout, cancellationToken))
         {
             throw Full(needed);
         }
@@ -137,7 +137,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
         try
         {
             return needed < LongReadBytes
-                ? await read(needed).ConfigureAwait(false)
+                ? await read(needed)
                 : await Task
                     .Factory.StartNew(
                         () => read(needed).AsTask(),
@@ -145,8 +145,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
                         TaskCreationOptions.LongRunning,
                         TaskScheduler.Default
                     )
-                    .Unwrap()
-                    .ConfigureAwait(false);
+                    .Unwrap();
         }
         finally
         {
@@ -158,7 +157,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     {
         try
         {
-            await lease.Granted.Task.WaitAsync(timeout, cancellationToken).ConfigureAwait(false);
+            await lease.Granted.Task.WaitAsync(timeout, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -195,7 +194,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
                 LoomErrorCode.Overloaded,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"the answer needs {needed:N0} bytes of memory, and other large answers take the {bytes:N0} that there are for them. Nothing was read. Read it in pages, with a limit, try again, or raise --response-memory-bytes."
+                    $"the response needs {needed:N0} bytes of memory, and other large responses take the {bytes:N0} that there are for them. Nothing was read. Read it in pages, with a limit, try again, or raise --response-memory-bytes."
                 )
             )
         );

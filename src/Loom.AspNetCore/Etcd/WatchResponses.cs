@@ -57,6 +57,6 @@ internal sealed class WatchResponses(IServerStreamWriter<Wire.WatchResponse> res
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
         unflushed = 0;
-        await body.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await body.FlushAsync(cancellationToken);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class WatchService(
     ) => streams.RunAsync(context, async ending =>
         {
             ILoomReplica caller = callers.For(context);
-            await SettleAsync(caller, ending.Token).ConfigureAwait(false);
+            await SettleAsync(caller, ending.Token);
             await using LoomWatchStream watches = caller.OpenWatches();
             using WatchSession session = new(
                 store,
@@ -29,7 +29,7 @@ internal sealed class WatchService(
                 limits,
                 new WatchResponses(responseStream, context.GetHttpContext().Response.BodyWriter)
             );
-            await session.RunAsync(requestStream, ending).ConfigureAwait(false);
+            await session.RunAsync(requestStream, ending);
         });
 
     /// <summary>
@@ -40,7 +40,7 @@ internal sealed class WatchService(
     {
         try
         {
-            await caller.Auth.RequireUserAsync(cancellationToken).ConfigureAwait(false);
+            await caller.Auth.RequireUserAsync(cancellationToken);
         }
         catch (LoomException) { }
     }

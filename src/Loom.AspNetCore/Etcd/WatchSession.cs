@@ -52,14 +52,14 @@ internal sealed class WatchSession(
         {
             while (loops.Count > 0)
             {
-                Task ended = await Task.WhenAny(loops).ConfigureAwait(false);
+                Task ended = await Task.WhenAny(loops);
                 loops.Remove(ended);
-                await ended.ConfigureAwait(false);
+                await ended;
             }
         }
         finally
         {
-            await ending.CancelAsync().ConfigureAwait(false);
+            await ending.CancelAsync();
             await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -71,29 +71,27 @@ internal sealed class WatchSession(
             Task<bool> more = watches.WaitToReadAsync(ending).AsTask();
             if (!more.IsCompleted && responses.HasUnflushed)
             {
-                await TakeTurnAsync(() => responses.FlushAsync(writing), ending).ConfigureAwait(false);
+                await TakeTurnAsync(() => responses.FlushAsync(writing), ending);
             }
 
-            if (!await more.ConfigureAwait(false))
+            if (!await more)
             {
                 return;
             }
 
             await TakeTurnAsync(
-                    () =>
-                        watches.TryRead(out WatchMessage? message) ? SendAsync(message!, writing) : Task.CompletedTask,
-                    ending
-                )
-                .ConfigureAwait(false);
+                () => watches.TryRead(out WatchMessage? message) ? SendAsync(message!, writing) : Task.CompletedTask,
+                ending
+            );
         }
     }
 
     private async Task TakeTurnAsync(Func<Task> act, CancellationToken ending)
     {
-        await turn.WaitAsync(ending).ConfigureAwait(false);
+        await turn.WaitAsync(ending);
         try
         {
-            await act().ConfigureAwait(false);
+            await act();
         }
         finally
         {
@@ -109,10 +107,10 @@ internal sealed class WatchSession(
     {
         try
         {
-            while (await requests.MoveNext(ending).ConfigureAwait(false))
+            while (await requests.MoveNext(ending))
             {
                 Wire.WatchRequest request = requests.Current;
-                await TakeTurnAsync(() => RespondAsync(request, writing), ending).ConfigureAwait(false);
+                await TakeTurnAsync(() => RespondAsync(request, writing), ending);
             }
         }
         catch (IOException)
@@ -242,18 +240,16 @@ internal sealed class WatchSession(
                 canceled.Add(id);
             }
 
-            await responses
-                .WriteAsync(
-                    new()
-                    {
-                        Header = headers.WithoutRevision(),
-                        WatchId = id,
-                        Canceled = true,
-                        CompactRevision = compacted.CompactRevision.Number,
-                    },
-                    writing
-                )
-                .ConfigureAwait(false);
+            await responses.WriteAsync(
+                new()
+                {
+                    Header = headers.WithoutRevision(),
+                    WatchId = id,
+                    Canceled = true,
+                    CompactRevision = compacted.CompactRevision.Number,
+                },
+                writing
+            );
             return;
         }
 
@@ -261,18 +257,16 @@ internal sealed class WatchSession(
         {
             // A permission was taken away meanwhile.
             fragmented.Remove(id);
-            await responses
-                .WriteAsync(
-                    new()
-                    {
-                        Header = headers.At(store.Status.Revision),
-                        WatchId = id,
-                        Canceled = true,
-                        CancelReason = reason,
-                    },
-                    writing
-                )
-                .ConfigureAwait(false);
+            await responses.WriteAsync(
+                new()
+                {
+                    Header = headers.At(store.Status.Revision),
+                    WatchId = id,
+                    Canceled = true,
+                    CancelReason = reason,
+                },
+                writing
+            );
             return;
         }
 
@@ -285,7 +279,7 @@ internal sealed class WatchSession(
         WatchBatch batch = message.Batch!;
         if (batch.IsHistory || batch.IsProgress)
         {
-            await SendAsync(id, batch.Current, batch.Events, 0, batch.Events.Count, writing).ConfigureAwait(false);
+            await SendAsync(id, batch.Current, batch.Events, 0, batch.Events.Count, writing);
             return;
         }
 
@@ -293,8 +287,7 @@ internal sealed class WatchSession(
         for (int next = 0, following; next < batch.Events.Count; next = following)
         {
             following = WatchTranslation.EndOfRevision(batch.Events, next);
-            await SendAsync(id, batch.Events[next].Pair.ModRevision, batch.Events, next, following, writing)
-                .ConfigureAwait(false);
+            await SendAsync(id, batch.Events[next].Pair.ModRevision, batch.Events, next, following, writing);
         }
     }
 
@@ -314,7 +307,7 @@ internal sealed class WatchSession(
             : [response];
         foreach (Wire.WatchResponse part in parts)
         {
-            await responses.AddAsync(part, writing).ConfigureAwait(false);
+            await responses.AddAsync(part, writing);
         }
     }
 }

@@ -14,12 +14,10 @@ internal static class BalancerEndpoints
     {
         HealthEndpoints.Map(routes, "/lb/read", context => ReadAsync(context, probe));
         HealthEndpoints.Map(routes, "/lb/write", async context =>
-            await RespondAsync(context, await probe.WritesAsync(context.RequestAborted).ConfigureAwait(false))
-                .ConfigureAwait(false)
+            await RespondAsync(context, await probe.WritesAsync(context.RequestAborted))
         );
         HealthEndpoints.Map(routes, "/lb/leader", async context =>
-            await RespondAsync(context, await probe.LeadsAsync(context.RequestAborted).ConfigureAwait(false))
-                .ConfigureAwait(false)
+            await RespondAsync(context, await probe.LeadsAsync(context.RequestAborted))
         );
     }
 
@@ -29,21 +27,17 @@ internal static class BalancerEndpoints
         TimeSpan? age = text.Length == 0 ? DefaultAge : GoDuration.Parse(text);
         if (age is null || age < TimeSpan.Zero)
         {
-            await HealthEndpoints
-                .WriteAsync(context, 400, "text/plain; charset=utf-8", "age is not a duration such as 500ms or 10s\n")
-                .ConfigureAwait(false);
+            await HealthEndpoints.WriteTextAsync(context, 400, "age is not a duration such as 500ms or 10s\n");
             return;
         }
 
-        await RespondAsync(context, await probe.ReadsAsync(age.Value, context.RequestAborted).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        await RespondAsync(context, await probe.ReadsAsync(age.Value, context.RequestAborted));
     }
 
     private static Task RespondAsync(HttpContext context, BalancerResponse response) =>
-        HealthEndpoints.WriteAsync(
+        HealthEndpoints.WriteTextAsync(
             context,
             response.IsWell ? 200 : 503,
-            "text/plain; charset=utf-8",
             $"{(response.IsWell ? "ok" : "no")}: {response.Reason.ReplaceLineEndings(" ")}\n"
         );
 }

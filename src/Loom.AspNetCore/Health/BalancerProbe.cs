@@ -38,7 +38,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
         string? reason = null;
         if (Age() > bound / 2)
         {
-            reason = await ConfirmAsync(cancellationToken).ConfigureAwait(false);
+            reason = await ConfirmAsync(cancellationToken);
         }
 
         TimeSpan age = Age();
@@ -72,7 +72,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
             return new(false, $"alarm {alarm}: puts are refused");
         }
 
-        return await ConfirmAsync(cancellationToken).ConfigureAwait(false) is { } reason
+        return await ConfirmAsync(cancellationToken) is { } reason
             ? new(false, reason)
             : new(true, $"writes go through {Leader()}");
     }
@@ -94,7 +94,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
         }
 
         // Asked again behind the confirmation: it may have been another's.
-        string? reason = await ConfirmAsync(cancellationToken).ConfigureAwait(false);
+        string? reason = await ConfirmAsync(cancellationToken);
         return reason is not null ? new(false, reason)
             : Leads() ? new(true, "leads")
             : new(false, $"{Leader()} leads");
@@ -126,10 +126,10 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
     private async ValueTask<string?> ConfirmAsync(CancellationToken cancellationToken)
     {
         long began = MonotonicClock.Nanoseconds;
-        string? reason = await health.LinearizableReadAsync(Timeout, cancellationToken).ConfigureAwait(false);
+        string? reason = await health.LinearizableReadAsync(Timeout, cancellationToken);
         if (reason is null)
         {
-            // The clock never goes back, and whichever of two answers is written last is true.
+            // The clock never goes back, and whichever of two responses is written last is true.
             Volatile.Write(ref currentAt, Math.Max(1, began));
         }
 

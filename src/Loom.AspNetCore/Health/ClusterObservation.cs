@@ -19,7 +19,7 @@ internal enum MemberCondition
     /// <summary>It has failed, or waits for disk space.</summary>
     Trouble,
 
-    /// <summary>No member that answers hears it. Without a quorum this says nothing about the member itself.</summary>
+    /// <summary>No member that responds hears it. Without a quorum this says nothing about the member itself.</summary>
     Unheard,
 }
 

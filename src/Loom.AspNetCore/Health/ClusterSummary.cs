@@ -81,8 +81,8 @@ internal sealed record ClusterSummary(
             Member[] others = [.. unheard.Where(member => !datacenters.Contains(member.Datacenter))];
             string[] sentences =
             [
-                datacenters.Length > 0 ? $"No member in {string.Join(" or ", datacenters)} answers." : "",
-                others.Length > 0 ? Describe(others, "does not answer", "do not answer") : "",
+                datacenters.Length > 0 ? $"No member in {string.Join(" or ", datacenters)} responds." : "",
+                others.Length > 0 ? Describe(others, "does not respond", "do not respond") : "",
             ];
             yield return string.Join(' ', sentences).Trim();
         }

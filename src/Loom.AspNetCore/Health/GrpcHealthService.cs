@@ -33,12 +33,10 @@ internal sealed class GrpcHealthService(HealthProbe probe) : Protos.Health.Healt
                 request.Service.Length > 0 ? HealthCheckResponse.Types.ServingStatus.ServiceUnknown : Current();
             if (now != sent)
             {
-                await responseStream
-                    .WriteAsync(new HealthCheckResponse { Status = now }, context.CancellationToken)
-                    .ConfigureAwait(false);
+                await responseStream.WriteAsync(new HealthCheckResponse { Status = now }, context.CancellationToken);
                 sent = now;
             }
-        } while (!probe.Stopping && await timer.WaitForNextTickAsync(context.CancellationToken).ConfigureAwait(false));
+        } while (!probe.Stopping && await timer.WaitForNextTickAsync(context.CancellationToken));
     }
 
     private HealthCheckResponse.Types.ServingStatus Current() =>

@@ -55,7 +55,7 @@ internal static class HealthEndpoints
             }
 
             context.Response.Headers.Allow = "GET";
-            return WriteAsync(context, 405, "text/plain; charset=utf-8", "Method Not Allowed\n");
+            return WriteTextAsync(context, 405, "Method Not Allowed\n");
         });
 
     private static async Task HealthAsync(HttpContext context, HealthProbe probe)
@@ -77,7 +77,7 @@ internal static class HealthEndpoints
         {
             reason = "RAFT NO LEADER";
         }
-        else if (await probe.LinearizableReadAsync(context.RequestAborted).ConfigureAwait(false) is { } unwell)
+        else if (await probe.LinearizableReadAsync(context.RequestAborted) is { } unwell)
         {
             reason = "RANGE ERROR:" + unwell;
         }
@@ -85,12 +85,11 @@ internal static class HealthEndpoints
         string health = reason.Length == 0 ? "true" : "false";
         string body = $$"""{"health":"{{health}}","reason":"{{JsonEncodedText.Encode(reason)}}"}""";
         await WriteAsync(
-                context,
-                reason.Length == 0 ? 200 : 503,
-                reason.Length == 0 ? "application/json" : "text/plain; charset=utf-8",
-                body
-            )
-            .ConfigureAwait(false);
+            context,
+            reason.Length == 0 ? 200 : 503,
+            reason.Length == 0 ? "application/json" : "text/plain; charset=utf-8",
+            body
+        );
     }
 
     private static async Task ChecksAsync(HttpContext context, string name, string[] checks, HealthProbe probe)
@@ -105,26 +104,19 @@ internal static class HealthEndpoints
                 continue;
             }
 
-            string? reason = await RunAsync(check, probe, context.RequestAborted).ConfigureAwait(false);
+            string? reason = await RunAsync(check, probe, context.RequestAborted);
             well &= reason is null;
             lines.Append(reason is null ? $"[+]{check} ok\n" : $"[-]{check} failed: {reason}\n");
         }
 
         if (!well)
         {
-            await WriteAsync(
-                    context,
-                    503,
-                    "text/plain; charset=utf-8",
-                    lines.Append(name).Append(" check failed\n").ToString()
-                )
-                .ConfigureAwait(false);
+            await WriteTextAsync(context, 503, lines.Append(name).Append(" check failed\n").ToString());
             return;
         }
 
         bool verbose = context.Request.Query.ContainsKey("verbose");
-        await WriteAsync(context, 200, "text/plain; charset=utf-8", verbose ? lines.Append("ok\n").ToString() : "ok\n")
-            .ConfigureAwait(false);
+        await WriteTextAsync(context, 200, verbose ? lines.Append("ok\n").ToString() : "ok\n");
     }
 
     private static async ValueTask<string?> RunAsync(
@@ -135,12 +127,15 @@ internal static class HealthEndpoints
         check switch
         {
             "serializable_read" => probe.SerializableRead(),
-            "linearizable_read" => await probe.LinearizableReadAsync(cancellationToken).ConfigureAwait(false),
+            "linearizable_read" => await probe.LinearizableReadAsync(cancellationToken),
             "data_corruption" => probe.DataCorruption(),
             _ => probe.IsLearner ? "member is a learner" : null,
         };
 
     private static bool IsExcluded(HttpContext context, string name) => context.Request.Query["exclude"].Contains(name);
+
+    internal static Task WriteTextAsync(HttpContext context, int status, string text) =>
+        WriteAsync(context, status, "text/plain; charset=utf-8", text);
 
     internal static Task WriteAsync(HttpContext context, int status, string contentType, string body)
     {

@@ -76,7 +76,7 @@ internal sealed class HealthProbe(ILoomReplica store)
     public string? SerializableRead() =>
         Failure ?? (Status?.Raft.Role == NodeRole.Stopped ? "the store is stopped" : null);
 
-    /// <summary>Whether a local read is answered, now.</summary>
+    /// <summary>Whether a local read is served, now.</summary>
     public string? LocalRead()
     {
         if (SerializableRead() is { } unwell)
@@ -109,7 +109,7 @@ internal sealed class HealthProbe(ILoomReplica store)
         deadline.CancelAfter(timeout);
         try
         {
-            await store.ReadBarrierAsync(deadline.Token).ConfigureAwait(false);
+            await store.ReadBarrierAsync(deadline.Token);
             return null;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)

@@ -4,7 +4,7 @@ namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
 /// The log without one error that is none. When a call passes its deadline, gRPC completes the response itself. A method
-/// that ends in the same moment then writes to a completed answer, and gRPC logs Kestrel's refusal with its stack. The
+/// that ends in the same moment then writes to a completed response, and gRPC logs Kestrel's refusal with its stack. The
 /// client has been told "deadline exceeded", and nothing is wrong with the node. gRPC looks at the deadline before it
 /// writes, but not while it does.
 /// </summary>

@@ -90,28 +90,24 @@ internal sealed class EtcdMetrics(ILoomReplica store, MeterReadings readings, Et
             "Current backend storage quota size in bytes.",
             status.QuotaBytes
         );
-        text.Begin(
+        text.Gauge(
             "etcd_server_id",
-            "gauge",
-            "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID."
-        );
-        text.Sample(
-            "etcd_server_id",
+            "Server or member ID in hexadecimal format. 1 for 'server_id' label with current ID.",
             1,
-            ("server_id", raft.MemberId.Value.ToString("x", CultureInfo.InvariantCulture))
+            ("server_id", Hex(raft.MemberId.Value))
         );
-        text.Begin(
+        text.Gauge(
             "etcd_server_version",
-            "gauge",
-            "Which version is running. 1 for 'server_version' label with current version."
+            "Which version is running. 1 for 'server_version' label with current version.",
+            1,
+            ("server_version", version.Server)
         );
-        text.Sample("etcd_server_version", 1, ("server_version", version.Server));
-        text.Begin(
+        text.Gauge(
             "etcd_cluster_version",
-            "gauge",
-            "Which version is running. 1 for 'cluster_version' label with current cluster version"
+            "Which version is running. 1 for 'cluster_version' label with current cluster version",
+            1,
+            ("cluster_version", version.Line)
         );
-        text.Sample("etcd_cluster_version", 1, ("cluster_version", version.Line));
     }
 
     private void WriteDisk(PrometheusText text)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Loom.AspNetCore.Counting;
+using Loom.Raft.Diagnostics;
 
 namespace Loom.AspNetCore.Metrics;
 
@@ -12,8 +13,6 @@ namespace Loom.AspNetCore.Metrics;
 /// </summary>
 internal sealed class MeterReadings : IDisposable
 {
-    public const string DirectoryTag = "loom.directory";
-
     /// <summary>Series that an instrument may have: its tags come from us, and are few.</summary>
     private const int MaxSeries = 256;
 
@@ -127,7 +126,8 @@ internal sealed class MeterReadings : IDisposable
     {
         if (
             !instrument.Meter.Name.StartsWith("Loom.", StringComparison.Ordinal)
-            || instrument.Meter.Tags?.Any(tag => tag.Key == DirectoryTag && (string?)tag.Value == directory) != true
+            || instrument.Meter.Tags?.Any(tag => tag.Key == MemberMeter.DirectoryTag && (string?)tag.Value == directory)
+                != true
         )
         {
             return;

@@ -131,7 +131,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    /// <summary>Not formed: a member of a cluster has called this one, or has answered it.</summary>
+    /// <summary>Not formed: a member of a cluster has called this one, or has responded to it.</summary>
     public bool HasHeardOfCluster
     {
         get
@@ -162,7 +162,7 @@ internal sealed class ClusterFormation : IPeerGate
     public bool IsRemoved => responses.IsRemoved;
 
     /// <summary>Every other voter has said what it thinks of this directory.</summary>
-    public bool AnsweredByAll
+    public bool AllResponded
     {
         get
         {
@@ -176,14 +176,14 @@ internal sealed class ClusterFormation : IPeerGate
     /// <inheritdoc cref="PeerResponses.NamedALeader"/>
     public bool HeardOfLeader => responses.NamedALeader;
 
-    /// <summary>Every other voter has answered, and no response so far named a leader.</summary>
+    /// <summary>Every other voter has responded, and no response so far named a leader.</summary>
     public bool FoundNoLeader
     {
         get
         {
             lock (gate)
             {
-                return AnsweredByAll && !responses.NamedALeader;
+                return AllResponded && !responses.NamedALeader;
             }
         }
     }
@@ -448,7 +448,7 @@ internal sealed class ClusterFormation : IPeerGate
         }
     }
 
-    public HelloResponse Answered(MemberId peer, HelloResponse response)
+    public HelloResponse OnResponse(MemberId peer, HelloResponse response)
     {
         lock (gate)
         {

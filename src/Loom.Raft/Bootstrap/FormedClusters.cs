@@ -28,7 +28,7 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
         /// <summary>It calls, and was formed with this list, or the list names no other member.</summary>
         Calls,
 
-        /// <summary>It answers at an address of the list.</summary>
+        /// <summary>It responds at an address of the list.</summary>
         Listed,
     }
 
@@ -72,7 +72,7 @@ internal sealed class FormedClusters(ClusterView cluster, ClusterMatch match, bo
         return !isListening && witnesses.TrueForAll(witness => witness.Cluster == proposal);
     }
 
-    /// <summary>A peer has called, or has answered a call.</summary>
+    /// <summary>A peer has called, or has responded to a call.</summary>
     public void Hear(PeerHello theirs, bool isResponse)
     {
         if (theirs.ClusterId == 0)

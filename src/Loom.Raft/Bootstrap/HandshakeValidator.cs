@@ -54,7 +54,7 @@ internal sealed class HandshakeValidator(ClusterView cluster, ClusterMatch match
     }
 
     /// <summary>
-    /// A peer that answered in place of the member that was dialled. It may be a newcomer, and then it is dialled by
+    /// A peer that responded in place of the member that was dialled. It may be a newcomer, and then it is dialled by
     /// its own id from now on.
     /// </summary>
     public void MeetSuccessor(PeerHello theirs)

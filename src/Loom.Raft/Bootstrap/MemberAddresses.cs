@@ -9,11 +9,11 @@ namespace Loom.Raft.Bootstrap;
 /// Where the members of a formed cluster are reached. The log says it, and a member that comes back under another
 /// address says so in its greeting (N5). It was let in under its id, so it is believed, and dialled there from then on.
 /// The leader writes the new address into the log once it has reached the member there: an address that is written
-/// wrongly, or that another machine answers at, never gets that far.
+/// wrongly, or that another machine responds at, never gets that far.
 /// An address that an operator gives has no such proof. So the one at which the member was last reached holds, too,
-/// until the member answers at the new one.
+/// until the member responds at the new one.
 /// When many members move at once, none reaches another by the log. Then this member's own list helps to find them. A
-/// list decides nothing: who answers must still prove its id. Not thread-safe.
+/// list decides nothing: who responds must still prove its id. Not thread-safe.
 /// </summary>
 internal sealed class MemberAddresses
 {
@@ -109,7 +109,7 @@ internal sealed class MemberAddresses
         }
     }
 
-    /// <summary>A member has answered, and was believed.</summary>
+    /// <summary>A member has responded, and was believed.</summary>
     /// <param name="peer">Who.</param>
     /// <param name="urls">Where it was dialled; empty: by a channel that goes where the control channel went.</param>
     public void Reached(MemberId peer, IReadOnlyList<string> urls)

@@ -4,7 +4,7 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Bootstrap;
 
 /// <summary>
-/// What the peers that this member dials answer: what they think of its directory, and what it thinks of them. A channel
+/// What the peers that this member dials say: what they think of its directory, and what it thinks of them. A channel
 /// needs both. Not thread-safe.
 /// </summary>
 internal sealed class PeerResponses(
@@ -16,7 +16,7 @@ internal sealed class PeerResponses(
     Signal changed
 )
 {
-    private readonly SortedSet<MemberId> answered = [];
+    private readonly SortedSet<MemberId> responded = [];
 
     /// <summary>
     /// A formed peer says that this directory has forgotten what it promised, or belongs to no member any more. Then
@@ -27,11 +27,11 @@ internal sealed class PeerResponses(
     /// <summary>The cluster has removed or replaced this member. Nothing is wrong with its disk.</summary>
     public bool IsRemoved { get; private set; }
 
-    /// <summary>A peer has answered that it follows a leader, or leads.</summary>
+    /// <summary>A peer has said that it follows a leader, or leads.</summary>
     public bool NamedALeader { get; private set; }
 
     /// <summary>The peer has said what it thinks of this directory.</summary>
-    public bool Has(MemberId peer) => answered.Contains(peer);
+    public bool Has(MemberId peer) => responded.Contains(peer);
 
     /// <summary>The verdict of both sides together.</summary>
     public HelloResponse Conclude(MemberId peer, HelloResponse response)
@@ -42,7 +42,7 @@ internal sealed class PeerResponses(
                 ? AuthorizedHere(peer, response)
             : RefusedThere(peer, response);
         NamedALeader |= !response.Self.Leader.IsNone;
-        if (answered.Add(peer))
+        if (responded.Add(peer))
         {
             changed.Set();
         }
@@ -50,7 +50,7 @@ internal sealed class PeerResponses(
     }
 
     /// <summary>
-    /// At the address of a member, another member answers under the same name, and it has formed. The old member's
+    /// At the address of a member, another member responds under the same name, and it has formed. The old member's
     /// directory was emptied, and the new member joins in its place (E1).
     /// </summary>
     private bool IsSucceeded(MemberId peer, PeerHello theirs) =>
@@ -114,7 +114,7 @@ internal sealed class PeerResponses(
         cluster.Current.Find(peer)?.Label ?? response.Self.Name;
 
     /// <summary>
-    /// A member of this cluster answers with a directory that has not formed. What it says of this member follows from
+    /// A member of this cluster responds with a directory that has not formed. What it says of this member follows from
     /// that, and would send an operator the wrong way. Null: it is another matter.
     /// </summary>
     private string? WhyUnformed(MemberId peer, HelloResponse response)

@@ -43,7 +43,7 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         );
     }
 
-    /// <summary>A member of the list has answered with a token.</summary>
+    /// <summary>A member of the list has responded with a token.</summary>
     public void Hear(MemberId peer, string token)
     {
         if (offered.TryGetValue(peer, out ulong hash) && hash == InitialConfiguration.TokenHash(token))

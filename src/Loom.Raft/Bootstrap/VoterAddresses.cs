@@ -5,7 +5,7 @@ namespace Loom.Raft.Bootstrap;
 /// <summary>
 /// Where a member that joins finds the voters: as the members that it has reached list them. It must hear a quorum, and
 /// the leader must hear it. Its own list and log may have neither, and they may dial it at a wrong address.
-/// This decides nothing: who answers is checked like any peer (E1). Not thread-safe.
+/// This decides nothing: who responds is checked like any peer (E1). Not thread-safe.
 /// </summary>
 /// <param name="cluster">What this member knows of its cluster.</param>
 /// <param name="guide">The <see cref="Guide"/> of this process before its directory had joined; null: none.</param>
@@ -17,7 +17,7 @@ internal sealed class VoterAddresses(ClusterView cluster, PeerHello? guide)
     /// <summary>Grows when <see cref="Guide"/> changes.</summary>
     public long Version { get; private set; }
 
-    /// <summary>A formed member of this cluster has answered.</summary>
+    /// <summary>A formed member of this cluster has responded.</summary>
     public void Hear(PeerHello theirs)
     {
         if (Helps(theirs) && theirs.ConfigurationIndex > (Guide?.ConfigurationIndex ?? -1))

@@ -17,7 +17,7 @@ internal sealed class Candidate(CoreState state)
     /// Another voter has granted the request. For a vote, this proves that the candidate's own vote is on disk: the
     /// request left only after the flush (L8).
     /// </summary>
-    public bool AnsweredByOthers { get; private set; }
+    public bool OthersResponded { get; private set; }
 
     /// <summary>
     /// Asks whether an election would be won (E2). The term does not change, and no member is disturbed.
@@ -41,7 +41,7 @@ internal sealed class Candidate(CoreState state)
         if (position >= 0 && position < votes.Length && votes[position] == Open)
         {
             votes[position] = m.Reject ? Refused : Granted;
-            AnsweredByOthers |= !m.Reject;
+            OthersResponded |= !m.Reject;
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class Candidate(CoreState state)
     {
         votes = new long[state.Quorum.Count];
         votes[state.Quorum.PositionOf(state.Self)] = Granted;
-        AnsweredByOthers = false;
+        OthersResponded = false;
     }
 
     private void Ask(MessageKind kind, long term, bool transfer)

@@ -2,7 +2,7 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// Rounds by which a leader proves that it still leads: each has a number and a time of sending; a round is confirmed
-/// once a CommitQuorum answered it or a later one.
+/// once a CommitQuorum responded to it or to a later one.
 /// ReadIndex, check-quorum and cluster time stand on them. Numbers never start again in one process.
 /// </summary>
 internal sealed class ConfirmationRounds
@@ -21,7 +21,7 @@ internal sealed class ConfirmationRounds
 
     public bool AllConfirmed => Confirmed >= Sent;
 
-    /// <summary>A new term: answers to rounds of an older one say nothing about it.</summary>
+    /// <summary>A new term: responses to rounds of an older one say nothing about it.</summary>
     public void Begin(long now)
     {
         Start(now);

@@ -36,7 +36,7 @@ internal sealed class ElectionTimer(CoreState state)
     }
 
     /// <summary>
-    /// Waiting for responses to pre-votes, which cost nothing: ask again soon, for a sticky voter does not answer.
+    /// Waiting for responses to pre-votes, which cost nothing: ask again soon, for a sticky voter does not respond.
     /// </summary>
     public void AwaitPreVotes()
     {

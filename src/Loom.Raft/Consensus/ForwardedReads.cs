@@ -2,12 +2,12 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// Read requests that this member sent to its leader, oldest first. Bounded in number and in time: what the leader does
-/// not answer in time, or before the leader changes, is refused here, and the replica asks again.
+/// not respond in time, or before the leader changes, is refused here, and the replica asks again.
 /// </summary>
 internal sealed class ForwardedReads
 {
     /// <summary>
-    /// Election timeouts for which a response counts: longer than a caller waits. The leader answers once it has committed,
+    /// Election timeouts for which a response counts: longer than a caller waits. The leader responds once it has committed,
     /// which takes long on slow disks. The replica asks again much sooner, in case the request was lost.
     /// </summary>
     public const int Timeouts = 20;
@@ -25,7 +25,7 @@ internal sealed class ForwardedReads
     /// <summary>False if it is not awaited (any more).</summary>
     public bool Remove(ulong context)
     {
-        // Answers come in the order of the requests, so the first is nearly always the one.
+        // Responses come in the order of the requests, so the first is nearly always the one.
         for (int i = 0; i < waiting.Count; i++)
         {
             if (waiting[i].Context == context)

@@ -1,7 +1,7 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// Appends sent to one peer and not answered: a ring of (last index, bytes), bounded by count and bytes (P5).
+/// Appends sent to one peer and not acknowledged: a ring of (last index, bytes), bounded by count and bytes (P5).
 /// </summary>
 internal sealed class Inflights(int maxMessages, long maxBytes)
 {
@@ -26,7 +26,7 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
         bytes += size;
     }
 
-    /// <summary>Everything up to this index was answered.</summary>
+    /// <summary>Everything up to this index was acknowledged.</summary>
     public void FreeTo(long index)
     {
         while (count > 0 && ring[start].Index <= index)

@@ -11,7 +11,7 @@ internal sealed class LeaderProposals(
     LeadershipTransfer transfer
 )
 {
-    /// <summary>Answers every item. True: something was appended.</summary>
+    /// <summary>Responds to every item. True: something was appended.</summary>
     public bool Append(IReadOnlyList<ProposalItem> items)
     {
         Entry[] entries = new Entry[items.Count];

@@ -1,7 +1,7 @@
 namespace Loom.Raft.Consensus;
 
 /// <summary>
-/// R1 on the leader. A request is answered once a CommitQuorum has confirmed a round <i>sent after it arrived</i> and
+/// R1 on the leader. A request gets its response once a CommitQuorum has confirmed a round <i>sent after it arrived</i> and
 /// its index has committed. That index covers the first entry of this term, and all that a counter may have
 /// acknowledged (E9). A follower that is a quorum together with the leader needs no round.
 /// A round for reads is sent at once when none is open. While one is open, new requests share the next round. That
@@ -97,7 +97,7 @@ internal sealed class LeaderReads(
     }
 
     /// <summary>
-    /// Answers what is confirmed and committed. The log of the next leader might never reach an index that is not
+    /// Responds to what is confirmed and committed. The log of the next leader might never reach an index that is not
     /// committed, and the read would wait in vain.
     /// </summary>
     public void Serve()
@@ -108,7 +108,7 @@ internal sealed class LeaderReads(
         }
     }
 
-    /// <summary>Leadership ends or is handed over: nothing that waits may be answered any more (R1).</summary>
+    /// <summary>Leadership ends or is handed over: nothing that waits may be confirmed any more (R1).</summary>
     public void RefuseAll()
     {
         while (queue.TryTake(out PendingRead request))

@@ -14,7 +14,7 @@ internal sealed class MissingMembers(CoreState state)
     private long nextExpected;
     private long sampledAt;
 
-    /// <summary>The term begins: only members that answer in it count.</summary>
+    /// <summary>The term begins: only members that respond in it count.</summary>
     public void Begin()
     {
         expected = nextExpected = state.Commit;

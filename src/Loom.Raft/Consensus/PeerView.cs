@@ -2,7 +2,7 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>What a leader knows of another member, for status and for the choice of a transfer's target.</summary>
 /// <param name="Id">The member.</param>
-/// <param name="Match">Index known to be flushed there and equal to this log; 0 until it answered in this term.</param>
+/// <param name="Match">Index known to be flushed there and equal to this log; 0 until it responded in this term.</param>
 /// <param name="Next">Index of the next entry to send: 0 &lt;= Match &lt; Next (L9).</param>
 /// <param name="LastHeard">Time of its last message in this term; the start of the term before that.</param>
 /// <param name="RoundTripNanoseconds">Smoothed round trip of heartbeats, without flushes; 0 while unknown.</param>

@@ -71,7 +71,7 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     /// </summary>
     public ulong Hears { get; set; }
 
-    /// <summary>Newest confirmation round that it answered.</summary>
+    /// <summary>Newest confirmation round that it responded to.</summary>
     public long AckedRound { get; private set; }
 
     /// <summary>Newest commit index sent to it.</summary>

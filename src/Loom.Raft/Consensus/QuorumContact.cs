@@ -2,7 +2,7 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// Whether the leader still hears a CommitQuorum (check-quorum, E2), and which confirmation rounds that quorum has
-/// answered.
+/// responded.
 /// </summary>
 internal sealed class QuorumContact(CoreState state, ConfirmationRounds rounds, Replicator replicator)
 {

@@ -75,7 +75,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
         return state.Quorum.Reached(values);
     }
 
-    /// <summary>The newest round that a CommitQuorum answered.</summary>
+    /// <summary>The newest round that a CommitQuorum responded to.</summary>
     public long RoundReached()
     {
         for (int i = 0; i < members.Length; i++)

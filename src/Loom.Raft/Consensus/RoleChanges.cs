@@ -151,7 +151,7 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
 
     private void BecomeLeader()
     {
-        if (candidate.AnsweredByOthers)
+        if (candidate.OthersResponded)
         {
             state.TermOnDisk = state.Term;
         }

@@ -1,6 +1,6 @@
 namespace Loom.Raft.Consensus;
 
-/// <summary>Answers requests for votes and pre-votes, in every role (E1 to E3, L8).</summary>
+/// <summary>Handles requests for votes and pre-votes, in every role (E1 to E3, L8).</summary>
 internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
 {
     /// <summary>

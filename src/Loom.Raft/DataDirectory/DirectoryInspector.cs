@@ -8,18 +8,10 @@ namespace Loom.Raft.DataDirectory;
 /// Reads everything of a data directory that is Raft's, as an open would, and changes nothing. Goes on after a finding:
 /// the others are worth knowing, too.
 /// </summary>
-internal sealed class DirectoryInspector
+internal sealed class DirectoryInspector(IFileSystem files, string path)
 {
-    private readonly IFileSystem files;
-    private readonly string path;
     private readonly List<RaftException> errors = [];
     private RaftDirectoryReport report = new();
-
-    private DirectoryInspector(IFileSystem files, string path)
-    {
-        this.files = files;
-        this.path = path;
-    }
 
     private string LogPath => $"{path}/raft";
 
@@ -163,7 +155,7 @@ internal sealed class DirectoryInspector
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            errors.Add(new RaftException(RaftErrorCode.Corruption, $"{path} cannot be read: {e.Message}", inner: e));
+            errors.Add(RaftException.Corruption($"{path} cannot be read: {e.Message}", e));
         }
     }
 }

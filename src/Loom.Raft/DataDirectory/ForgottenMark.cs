@@ -26,13 +26,10 @@ internal static class ForgottenMark
         byte[] text = Encoding.UTF8.GetBytes(what);
         text = text.Length > MaxText ? text[..MaxText] : text;
         byte[] bytes = [.. new byte[HeadBytes], .. text];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), Version);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(6), (ushort)text.Length);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
         try
         {
-            SmallFile.Replace(files, directory, FileName, bytes);
+            SmallFile.Replace(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
         }
         catch (NoSpaceException)
         {
@@ -47,19 +44,15 @@ internal static class ForgottenMark
     /// <exception cref="CorruptionException">There is one.</exception>
     public static void RequireNone(IFileSystem files, string directory)
     {
-        string path = $"{directory}/{FileName}";
-        if (!files.FileExists(path))
+        if (SmallFile.Read(files, $"{directory}/{FileName}", HeadBytes + MaxText) is not { } bytes)
         {
             return;
         }
-        using IFile file = files.Open(path, create: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, HeadBytes + MaxText)];
-        ReadOnlySpan<byte> read = bytes.AsSpan(0, file.Read(0, bytes));
+
+        ReadOnlySpan<byte> read = bytes;
         bool intact =
-            read.Length >= HeadBytes
-            && BinaryPrimitives.ReadUInt32LittleEndian(read) == Magic
-            && read.Length == HeadBytes + BinaryPrimitives.ReadUInt16LittleEndian(read[6..])
-            && BinaryPrimitives.ReadUInt32LittleEndian(read[8..]) == SmallFile.Checksum(read);
+            SmallFile.IsIntact(read, Magic)
+            && read.Length == HeadBytes + BinaryPrimitives.ReadUInt16LittleEndian(read[6..]);
         throw OutOfDate(
             directory,
             intact

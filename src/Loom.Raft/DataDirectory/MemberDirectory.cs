@@ -103,7 +103,7 @@ internal sealed class MemberDirectory : IDisposable
         catch (IOException e)
         {
             directory.Dispose();
-            throw new RaftException(RaftErrorCode.CannotOpen, DirectoryTrouble.Describe(directory.path, e), inner: e);
+            throw RaftException.CannotOpen(DirectoryTrouble.Describe(directory.path, e), e);
         }
         catch
         {
@@ -176,10 +176,9 @@ internal sealed class MemberDirectory : IDisposable
         }
         catch (IOException e)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The data directory {path} is damaged and cannot be put aside: {e.Message}. Move what is in it away, and start the member again with an empty directory. {Damage!.Message}",
-                inner: e
+                e
             );
         }
         old.Dispose();
@@ -330,8 +329,7 @@ internal sealed class MemberDirectory : IDisposable
         // A unit that was written for etcd names its directory. Clients would take an empty store for their data.
         if (files.FileExists($"{path}/member/snap/db"))
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The data directory {path} holds the data of etcd, which Loom does not read. That data was not changed. Choose a new directory, and copy the keys as docs/migrate/move-the-data.md shows."
             );
         }
@@ -362,8 +360,7 @@ internal sealed class MemberDirectory : IDisposable
         }
         if (options.Name != identity.Name && options.Name != defaults.Name)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The data directory {path} belongs to member {identity.Name}, not {options.Name}. Start it under that name, or choose another directory."
             );
         }

@@ -5,7 +5,7 @@ using Loom.Raft.Platform;
 namespace Loom.Raft.DataDirectory;
 
 /// <summary>
-/// Who this data directory is (E1): the file DIRECTORY/cluster. Written once before the member first answers a peer,
+/// Who this data directory is (E1): the file DIRECTORY/cluster. Written once before the member first responds to a peer,
 /// and once more when its cluster is formed.
 /// <code>
 /// u32 magic "LMID" | u16 version = 2 | u16 length of all that follows the checksum | u32 CRC-32C of all but itself
@@ -57,14 +57,7 @@ internal sealed record MemberIdentity(
     public static MemberIdentity? Read(IFileSystem files, string directory)
     {
         string path = $"{directory}/{FileName}";
-        if (!files.FileExists(path))
-        {
-            return null;
-        }
-        using IFile file = files.Open(path, create: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, HeadBytes + ushort.MaxValue + 1)];
-        int length = file.Read(0, bytes);
-        return Decode(path, bytes.AsSpan(0, length));
+        return SmallFile.Read(files, path, HeadBytes + ushort.MaxValue + 1) is { } bytes ? Decode(path, bytes) : null;
     }
 
     /// <summary>What is wrong with a directory that holds something of a member, but not whose.</summary>
@@ -83,8 +76,7 @@ internal sealed record MemberIdentity(
     {
         if (!string.Equals(Token, token, StringComparison.Ordinal))
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The data directory {directory} belongs to member {Name} of a cluster with the token \"{Token}\", not \"{token}\". "
                     + "Start it with that token, or choose another directory."
             );
@@ -97,8 +89,6 @@ internal sealed record MemberIdentity(
             token = Encoding.UTF8.GetBytes(Token);
         byte[] bytes = new byte[HeadBytes + 32 + 4 + name.Length + token.Length + 8];
         Span<byte> at = bytes;
-        BinaryPrimitives.WriteUInt32LittleEndian(at, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(at[4..], Version);
         BinaryPrimitives.WriteUInt16LittleEndian(at[6..], checked((ushort)(bytes.Length - HeadBytes)));
         BinaryPrimitives.WriteUInt64LittleEndian(at[12..], Id.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(at[20..], Incarnation);
@@ -106,8 +96,7 @@ internal sealed record MemberIdentity(
         BinaryPrimitives.WriteUInt64LittleEndian(at[36..], ConfigurationHash);
         at = WriteString(at[44..], name);
         BinaryPrimitives.WriteUInt64LittleEndian(WriteString(at, token), Origin);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        return bytes;
+        return SmallFile.Seal(bytes, Magic, Version);
     }
 
     private static MemberIdentity Decode(string path, ReadOnlySpan<byte> bytes)
@@ -118,19 +107,15 @@ internal sealed record MemberIdentity(
         }
         ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
         int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]);
-        bool intact =
-            bytes.Length == HeadBytes + length
-            && BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) == SmallFile.Checksum(bytes);
 
         // The checksum comes first: a flipped bit in the version is damage, not a newer format.
-        if (!intact)
+        if (bytes.Length != HeadBytes + length || !SmallFile.IsIntact(bytes, Magic))
         {
             throw Damage(path, 8, "its checksum does not match");
         }
         if (version is not (Version or VersionWithoutOrigin))
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"{path} has format {version}; this version of Loom knows {VersionWithoutOrigin} and {Version}. Start the version of Loom that wrote it."
             );
         }

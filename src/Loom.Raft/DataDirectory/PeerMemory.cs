@@ -139,8 +139,6 @@ internal sealed class PeerMemory
     public byte[] Encode()
     {
         byte[] bytes = new byte[HeadBytes + peers.Count * RowBytes];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), Version);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(6), (ushort)peers.Count);
         Span<byte> at = bytes.AsSpan(HeadBytes);
         foreach ((MemberId id, Remembered known) in peers)
@@ -151,8 +149,7 @@ internal sealed class PeerMemory
             BinaryPrimitives.WriteUInt64LittleEndian(at[24..], known.Process);
             at = at[RowBytes..];
         }
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        return bytes;
+        return SmallFile.Seal(bytes, Magic, Version);
     }
 
     /// <summary>
@@ -163,19 +160,17 @@ internal sealed class PeerMemory
         PeerMemory memory = new();
         string path = $"{directory}/{FileName}";
         trouble = null;
-        if (!files.FileExists(path))
+        if (SmallFile.Read(files, path, HeadBytes + MaxPeers * RowBytes + 1) is not { } bytes)
         {
             return memory;
         }
-        using IFile file = files.Open(path, create: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, HeadBytes + MaxPeers * RowBytes + 1)];
-        ReadOnlySpan<byte> read = bytes.AsSpan(0, file.Read(0, bytes));
+
+        ReadOnlySpan<byte> read = bytes;
         int count = read.Length < HeadBytes ? -1 : BinaryPrimitives.ReadUInt16LittleEndian(read[6..]);
         if (
             count is < 0 or > MaxPeers
             || read.Length != HeadBytes + count * RowBytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(read) != Magic
-            || BinaryPrimitives.ReadUInt32LittleEndian(read[8..]) != SmallFile.Checksum(read)
+            || !SmallFile.IsIntact(read, Magic)
             || BinaryPrimitives.ReadUInt16LittleEndian(read[4..]) != Version
         )
         {

@@ -27,27 +27,18 @@ internal static class ProposalFile
     public static Configuration? Read(IFileSystem files, string directory, MemberIdentity identity)
     {
         string path = $"{directory}/{FileName}";
-        if (!files.FileExists(path))
-        {
-            return null;
-        }
-        using IFile file = files.Open(path, create: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, MaxBytes)];
-        return Decode(path, bytes.AsSpan(0, file.Read(0, bytes)), identity);
+        return SmallFile.Read(files, path, MaxBytes) is { } bytes ? Decode(path, bytes, identity) : null;
     }
 
     /// <summary>Durable on return. A crash leaves the old one or the new one.</summary>
     public static void Write(IFileSystem files, string directory, MemberIdentity identity, Configuration proposal)
     {
         byte[] bytes = [.. new byte[HeadBytes], .. ConfigurationCodec.Encode(proposal)];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), Version);
         BinaryPrimitives.WriteUInt64LittleEndian(
             bytes.AsSpan(12),
             InitialConfiguration.ClusterId(proposal, identity.Token, identity.Origin)
         );
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        SmallFile.Replace(files, directory, FileName, bytes);
+        SmallFile.Replace(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
     }
 
     private static Configuration Decode(string path, ReadOnlySpan<byte> bytes, MemberIdentity identity)
@@ -56,19 +47,11 @@ internal static class ProposalFile
         {
             throw Damage(path, 0, "it is not a proposal file");
         }
-        // The checksum comes first: a flipped bit in the version is damage, not a newer format.
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != SmallFile.Checksum(bytes))
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes))
         {
             throw Damage(path, 8, "its checksum does not match");
         }
-        ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
-        if (version != Version)
-        {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"{path} has format {version}; this version of Loom knows {Version}. Start the version of Loom that wrote it."
-            );
-        }
+        SmallFile.RequireVersion(path, bytes, Version);
         try
         {
             Configuration proposal = ConfigurationCodec.Decode(bytes[HeadBytes..]);

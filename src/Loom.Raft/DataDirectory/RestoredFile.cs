@@ -66,13 +66,7 @@ internal sealed record RestoredFile(
     {
         isWhole = false;
         string path = $"{directory}/{FileName}";
-        if (!files.FileExists(path))
-        {
-            return null;
-        }
-        using IFile file = files.Open(path, create: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, MaxBytes)];
-        return Decode(path, bytes.AsSpan(0, file.Read(0, bytes)), out isWhole);
+        return SmallFile.Read(files, path, MaxBytes) is { } bytes ? Decode(path, bytes, out isWhole) : null;
     }
 
     /// <summary>The file of a directory that is not formed, which must be whole and its own.</summary>
@@ -101,8 +95,6 @@ internal sealed record RestoredFile(
     {
         byte[] bytes = [.. new byte[FixedBytes], .. ConfigurationCodec.Encode(List)];
         Span<byte> at = bytes;
-        BinaryPrimitives.WriteUInt32LittleEndian(at, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(at[4..], Version);
         BinaryPrimitives.WriteUInt16LittleEndian(at[6..], whole ? Whole : Unfinished);
         at = at[HeadBytes..];
         BinaryPrimitives.WriteUInt64LittleEndian(at, Member.Value);
@@ -113,8 +105,7 @@ internal sealed record RestoredFile(
         BinaryPrimitives.WriteInt64LittleEndian(at[8..], Start.Index);
         BinaryPrimitives.WriteInt64LittleEndian(at[16..], Start.Term);
         BinaryPrimitives.WriteInt64LittleEndian(at[24..], Start.ClusterTime);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        SmallFile.Replace(files, directory, FileName, bytes);
+        SmallFile.Replace(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
     }
 
     private static RestoredFile Decode(string path, ReadOnlySpan<byte> bytes, out bool isWhole)
@@ -123,19 +114,11 @@ internal sealed record RestoredFile(
         {
             throw Damage(path, 0, "it does not say what was restored");
         }
-        // The checksum comes first: a flipped bit in the version is damage, not a newer format.
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != SmallFile.Checksum(bytes))
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes))
         {
             throw Damage(path, 8, "its checksum does not match");
         }
-        ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
-        if (version != Version)
-        {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"{path} has format {version}; this version of Loom knows {Version}. Start the version of Loom that wrote it."
-            );
-        }
+        SmallFile.RequireVersion(path, bytes, Version);
         isWhole = BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]) == Whole;
         ReadOnlySpan<byte> at = bytes[HeadBytes..];
         try
@@ -160,8 +143,7 @@ internal sealed record RestoredFile(
     }
 
     private static RaftException Incomplete(string directory) =>
-        new(
-            RaftErrorCode.CannotOpen,
+        RaftException.CannotOpen(
             $"The restore into {directory} did not finish, so what is there is not the state of the backup. Remove what is in the directory, and restore it again."
         );
 

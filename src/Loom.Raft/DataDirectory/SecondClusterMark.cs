@@ -36,7 +36,7 @@ internal static class SecondClusterMark
     {
         if (files.FileExists($"{directory}/{FileName}"))
         {
-            throw new RaftException(RaftErrorCode.CannotOpen, Advice(directory));
+            throw RaftException.CannotOpen(Advice(directory));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;
@@ -7,9 +8,45 @@ namespace Loom.Raft.DataDirectory;
 /// </summary>
 internal static class SmallFile
 {
-    /// <summary>Over everything but its own place, bytes 8 to 11.</summary>
-    public static uint Checksum(ReadOnlySpan<byte> bytes) =>
-        Crc32C.Continue(Crc32C.Continue(0, bytes[..8]), bytes[12..]);
+    /// <summary>Fills in the magic, the version and the checksum, once all else is written.</summary>
+    public static byte[] Seal(byte[] bytes, uint magic, ushort version)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes, magic);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), version);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.OfHeader(bytes));
+        return bytes;
+    }
+
+    public static bool IsIntact(ReadOnlySpan<byte> bytes, uint magic) =>
+        bytes.Length >= 12
+        && BinaryPrimitives.ReadUInt32LittleEndian(bytes) == magic
+        && BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) == Crc32C.OfHeader(bytes);
+
+    /// <summary>Check the checksum first: a flipped bit in the version is damage, not a newer format.</summary>
+    /// <exception cref="RaftException">CannotOpen: another format.</exception>
+    public static void RequireVersion(string path, ReadOnlySpan<byte> bytes, ushort known)
+    {
+        ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
+        if (version != known)
+        {
+            throw RaftException.CannotOpen(
+                $"{path} has format {version}; this version of Loom knows {known}. Start the version of Loom that wrote it."
+            );
+        }
+    }
+
+    /// <summary>The first bytes of a file; null: there is no such file.</summary>
+    public static byte[]? Read(IFileSystem files, string path, int maxBytes)
+    {
+        if (!files.FileExists(path))
+        {
+            return null;
+        }
+
+        using IFile file = files.Open(path, create: false);
+        byte[] bytes = new byte[(int)Math.Min(file.Length, maxBytes)];
+        return bytes[..file.Read(0, bytes)];
+    }
 
     /// <summary>
     /// Replaces the whole file atomically; durable on return. A crash leaves the old one or the new one.

@@ -34,8 +34,6 @@ internal static class StartCounter
         (StartCount before, ulong last) = Read(files, directory, identity);
         StartCount now = before.Next(last);
         byte[] bytes = new byte[Bytes];
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes, Magic);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes.AsSpan(4), Version);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(12), identity.Id.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(20), identity.Incarnation);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(28), now.Starts);
@@ -45,8 +43,7 @@ internal static class StartCounter
             BinaryPrimitives.WriteUInt64LittleEndian(at, one);
             at = at[8..];
         }
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), SmallFile.Checksum(bytes));
-        SmallFile.Exchange(files, directory, FileName, bytes);
+        SmallFile.Exchange(files, directory, FileName, SmallFile.Seal(bytes, Magic, Version));
         return now;
     }
 
@@ -59,26 +56,12 @@ internal static class StartCounter
         {
             return (StartCount.None, 0);
         }
-        using IFile file = files.Open(path, create: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, Bytes + 1)];
-        ReadOnlySpan<byte> read = bytes.AsSpan(0, file.Read(0, bytes));
-        // The checksum comes first: a flipped bit in the version is damage, not a newer format.
-        if (
-            read.Length < HeadBytes
-            || BinaryPrimitives.ReadUInt32LittleEndian(read) != Magic
-            || BinaryPrimitives.ReadUInt32LittleEndian(read[8..]) != SmallFile.Checksum(read)
-        )
+        ReadOnlySpan<byte> read = SmallFile.Read(files, path, Bytes + 1);
+        if (!SmallFile.IsIntact(read, Magic))
         {
             throw Damage(path, 0, "its checksum does not match");
         }
-        ushort version = BinaryPrimitives.ReadUInt16LittleEndian(read[4..]);
-        if (version != Version)
-        {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"{path} has format {version}; this version of Loom knows {Version}. Start the version of Loom that wrote it."
-            );
-        }
+        SmallFile.RequireVersion(path, read, Version);
         if (read.Length != Bytes)
         {
             throw Damage(path, HeadBytes, "it is not as long as it should be");

@@ -10,34 +10,8 @@ namespace Loom.Raft.Diagnostics;
 internal sealed class RaftMetrics : IDisposable
 {
     public const string MeterName = "Loom.Raft";
-    public const string MemberTag = "loom.member";
-    public const string DirectoryTag = "loom.directory";
 
-    // Seconds: etcd's, from 1 ms doubling, with two below for disks that are faster.
-    private static readonly InstrumentAdvice<double> Buckets = new()
-    {
-        HistogramBucketBoundaries =
-        [
-            0.00025,
-            0.0005,
-            0.001,
-            0.002,
-            0.004,
-            0.008,
-            0.016,
-            0.032,
-            0.064,
-            0.128,
-            0.256,
-            0.512,
-            1.024,
-            2.048,
-            4.096,
-            8.192,
-        ],
-    };
-
-    private readonly Meter meter;
+    private readonly MemberMeter meter;
     private readonly Histogram<double> flush;
     private readonly Histogram<double> apply;
 
@@ -45,23 +19,11 @@ internal sealed class RaftMetrics : IDisposable
     /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
     public RaftMetrics(string member, string directory)
     {
-        meter = new Meter(
-            new MeterOptions(MeterName)
-            {
-                Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))],
-            }
-        );
-        flush = meter.CreateHistogram(
-            "loom.log.flush.duration",
-            "s",
-            "Time of one fdatasync of the log.",
-            advice: Buckets
-        );
-        apply = meter.CreateHistogram(
+        meter = new MemberMeter(MeterName, member, directory);
+        flush = meter.Duration("loom.log.flush.duration", "Time of one fdatasync of the log.");
+        apply = meter.Duration(
             "loom.apply.duration",
-            "s",
-            "Time in which one batch of committed entries was applied to the state.",
-            advice: Buckets
+            "Time in which one batch of committed entries was applied to the state."
         );
     }
 
@@ -74,71 +36,46 @@ internal sealed class RaftMetrics : IDisposable
     /// <summary>Adds what is read from the status.</summary>
     public void Observe(Func<RaftNodeStatus> status, Func<long> leaderChanges, Func<int> pending)
     {
-        _ = meter.CreateObservableGauge(
+        meter.Gauge(
             "loom.raft.has_leader",
             () => status() is { Leader.IsNone: false, NoQuorum: false } ? 1 : 0,
-            description: "1: a leader with a quorum is known."
+            "1: a leader with a quorum is known."
         );
-        _ = meter.CreateObservableGauge(
-            "loom.raft.is_leader",
-            () => status().Role == NodeRole.Leader ? 1 : 0,
-            description: "1: this member leads."
-        );
+        meter.Gauge("loom.raft.is_leader", () => status().Role == NodeRole.Leader ? 1 : 0, "1: this member leads.");
         _ = meter.CreateObservableCounter(
             "loom.raft.leader_changes",
             leaderChanges,
             description: "Leaders that this member saw begin since it started."
         );
-        _ = meter.CreateObservableGauge("loom.raft.term", () => status().Term, description: "Current term.");
-        _ = meter.CreateObservableGauge(
-            "loom.raft.last_index",
-            () => status().LastIndex,
-            description: "Last entry of the log here."
-        );
-        _ = meter.CreateObservableGauge(
-            "loom.raft.commit_index",
-            () => status().CommitIndex,
-            description: "Last entry known here to be committed."
-        );
-        _ = meter.CreateObservableGauge(
-            "loom.raft.applied_index",
-            () => status().AppliedIndex,
-            description: "Last entry applied here."
-        );
-        _ = meter.CreateObservableGauge(
+        meter.Gauge("loom.raft.term", () => status().Term, "Current term.");
+        meter.Gauge("loom.raft.last_index", () => status().LastIndex, "Last entry of the log here.");
+        meter.Gauge("loom.raft.commit_index", () => status().CommitIndex, "Last entry known here to be committed.");
+        meter.Gauge("loom.raft.applied_index", () => status().AppliedIndex, "Last entry applied here.");
+        meter.Gauge(
             "loom.raft.checkpoint_index",
             () => status().CheckpointIndex,
-            description: "Entry up to which a durable checkpoint holds the state."
+            "Entry up to which a durable checkpoint holds the state."
         );
-        _ = meter.CreateObservableGauge(
-            "loom.raft.log.size",
-            () => status().LogBytes,
-            "By",
-            "Bytes of the log on disk."
-        );
-        _ = meter.CreateObservableGauge(
-            "loom.raft.proposals.pending",
-            pending,
-            description: "Writes of callers here that wait for their outcome."
-        );
-        _ = meter.CreateObservableGauge(
+        meter.Gauge("loom.raft.log.size", () => status().LogBytes, "Bytes of the log on disk.", "By");
+        meter.Gauge("loom.raft.proposals.pending", pending, "Writes of callers here that wait for their outcome.");
+        meter.Gauge(
             "loom.raft.paused",
             () => status() is { LogPause: null, ApplyPause: null } ? 0 : 1,
-            description: "1: the disk is full; nothing is logged or applied."
+            "1: the disk is full; nothing is logged or applied."
         );
-        _ = meter.CreateObservableGauge(
+        meter.Gauges(
             "loom.raft.peer.connected",
             () => status().Peers.Select(peer => new Measurement<int>(peer.Connected ? 1 : 0, PeerTag(peer))),
-            description: "1: there are connections to the member."
+            "1: there are connections to the member."
         );
-        _ = meter.CreateObservableGauge(
+        meter.Gauges(
             "loom.raft.peer.rtt",
             () =>
                 status()
                     .Peers.Where(peer => double.IsFinite(peer.RttMilliseconds))
                     .Select(peer => new Measurement<double>(peer.RttMilliseconds / 1e3, PeerTag(peer))),
-            "s",
-            "Smoothed round trip to the member, as the leader measures it."
+            "Smoothed round trip to the member, as the leader measures it.",
+            "s"
         );
     }
 

@@ -109,7 +109,7 @@ internal sealed class ApplierThread
         return failed || checkpoints.TakeLast(until);
     }
 
-    /// <summary>This thread takes no captures any more. Their callers still wait, so they are answered here.</summary>
+    /// <summary>This thread takes no captures any more. Their callers still wait, so they get their results here.</summary>
     private void RefuseCaptures()
     {
         CaptureRequested[] left;

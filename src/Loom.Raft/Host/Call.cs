@@ -89,7 +89,7 @@ internal sealed class Call<T> : IValueTaskSource<T>
 }
 
 /// <summary>
-/// All callers of one kind that wait, so that none is forgotten when the loop cannot answer any more, and the pool of
+/// All callers of one kind that wait, so that none is forgotten when the loop cannot respond any more, and the pool of
 /// those that do not.
 /// </summary>
 /// <param name="limit">How many may wait at a time where the caller asks with <see cref="TryRent"/>.</param>
@@ -114,11 +114,11 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
         }
     }
 
-    /// <exception cref="Exception">The reason given to <see cref="FailAll"/>: the loop would not answer.</exception>
+    /// <exception cref="Exception">The reason given to <see cref="FailAll"/>: the loop would not respond.</exception>
     public Call<T> Rent() => Rent(int.MaxValue)!;
 
     /// <summary>Null: as many wait as may.</summary>
-    /// <exception cref="Exception">The reason given to <see cref="FailAll"/>: the loop would not answer.</exception>
+    /// <exception cref="Exception">The reason given to <see cref="FailAll"/>: the loop would not respond.</exception>
     public Call<T>? TryRent() => Rent(limit);
 
     private Call<T>? Rent(int most)
@@ -187,7 +187,7 @@ internal sealed class CallRegistry<T>(int limit = int.MaxValue)
         }
     }
 
-    /// <summary>The loop answers no more calls: every waiting caller and every later caller gets an error.</summary>
+    /// <summary>The loop serves no more calls: every waiting caller and every later caller gets an error.</summary>
     public void FailAll(Exception waiting, Exception coming)
     {
         while (true)

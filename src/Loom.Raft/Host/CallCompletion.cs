@@ -3,7 +3,7 @@ using Loom.Raft.Replica;
 
 namespace Loom.Raft.Host;
 
-/// <summary>Brings what the replica has answered to the callers that wait for it.</summary>
+/// <summary>Brings the results of the replica to the callers that wait for it.</summary>
 internal static class CallCompletion
 {
     /// <param name="effects">Of one step.</param>

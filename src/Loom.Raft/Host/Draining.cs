@@ -34,7 +34,7 @@ internal static class Draining
             Call<bool> call = calls.Transfers.Rent();
             TransferRequest request = new(MemberId.None, context.Now() + TransferLimit, call);
             context.Inbox.Post(new TransferRequested(request));
-            // The loop answers at that time; only if the loop itself hangs does the wait end before the response.
+            // The loop responds at that time; only if the loop itself hangs does the wait end before the response.
             _ = await call
                 .Task.AsTask()
                 .WaitAsync(TimeSpan.FromTicks((TransferLimit + TransferLimit / 10) / 100))

@@ -206,8 +206,7 @@ internal sealed class MemberPeers
                 [.. listed.PeerUrls],
                 []
             )
-            : throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            : throw RaftException.CannotOpen(
                 $"The configuration in {directory.Path} does not hold the member {identity.Name} ({identity.Id}) that the directory belongs to, and InitialCluster does not list it: start it with the list of the cluster."
             );
 
@@ -238,8 +237,7 @@ internal sealed class MemberPeers
         }
         else
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The datacenter '{datacenter}' differs from the one that the cluster knows for {self.Name}, '{self.Datacenter}'. Start it with that one, or leave the setting out."
             );
         }

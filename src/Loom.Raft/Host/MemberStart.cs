@@ -186,7 +186,7 @@ internal sealed class MemberStart : IDisposable
         }
         ClusterFormation formation = peers.Formation;
         long until = context.Now() + context.Options.ElectionTimeout.Ticks * 100;
-        while (formation.Accusation is null && !formation.AnsweredByAll && context.Now() < until)
+        while (formation.Accusation is null && !formation.AllResponded && context.Now() < until)
         {
             Check(cancellationToken);
         }
@@ -263,7 +263,7 @@ internal sealed class MemberStart : IDisposable
             directory.TakeToken(token);
             IntroduceAnew(null);
         }
-        // A member that has answered may have named voters that the list lacks.
+        // A member that has responded may have named voters that the list lacks.
         if (peers.Formation.Guide is not null)
         {
             peers.Reconcile(keepFormer: false);

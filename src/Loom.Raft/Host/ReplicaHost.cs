@@ -111,7 +111,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress);
 
     /// <summary>False: the inbox is full, or closed.</summary>
-    public bool TryPost(ReplicaEvent happened, long bytes) => context.Inbox.TryPost(happened, bytes);
+    public bool TryPost(ReplicaEvent happened) => context.Inbox.TryPost(happened, 0);
 
     /// <inheritdoc cref="TryPost"/>
     public bool TryWrite(ProposalRequested write, long bytes) => context.Writes.TryEnter(write, bytes);
@@ -220,7 +220,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         catch (Exception e)
         {
             // The replica itself never throws; this is a bug of the host, or the start has failed. The loop has ended,
-            // so the callers are answered here.
+            // so the callers get their results here.
             MemberFailure.Tell(e, Board, start.Peers, context.Log);
             Calls.FailAll(CallErrors.Failed(e, WriteOutcome.Unknown), CallErrors.Failed(e, WriteOutcome.NotApplied));
         }

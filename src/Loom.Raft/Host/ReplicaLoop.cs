@@ -122,7 +122,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         {
             log.LogWarning(
                 RaftEvents.LeaderDiskHangs,
-                "The disk of this leader answers no more, while a majority continues: another member becomes the leader. Check the disk of {Directory}",
+                "The disk of this leader no longer responds, while a majority continues: another member becomes the leader. Check the disk of {Directory}",
                 running.Directory.Path
             );
         }
@@ -134,7 +134,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
                 risk
             );
         }
-        // Before anyone is answered: a caller that reads the status finds its own write in it.
+        // Before any caller has its result: a caller that reads the status finds its own write in it.
         Publish(effects, at);
         running.History.Tick(at);
         CallCompletion.GiveAll(effects, running.History, at);
@@ -215,7 +215,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
         condemned = true;
         log.LogCritical(
             RaftEvents.DataDiffers,
-            "The data of this member differs from that of the majority at entry {Index}. It answers no reads and takes no writes until it has copied the data of another member. Nothing needs to be done. Copy its data directory if you want to find the cause",
+            "The data of this member differs from that of the majority at entry {Index}. It serves no reads and takes no writes until it has copied the data of another member. Nothing needs to be done. Copy its data directory if you want to find the cause",
             index
         );
         running.Machine.Condemn();

@@ -31,7 +31,7 @@ internal sealed class StateCaptures(ReplicaHost host, RaftNodeOptions options)
 
     /// <summary>
     /// A capture that comes after the caller left, or after its time, is disposed of at once. A loop that has ended
-    /// does not answer: then the time-out ends the wait.
+    /// does not respond: then the time-out ends the wait.
     /// </summary>
     private async Task<CapturedSnapshot> AskAsync(CancellationToken cancellationToken)
     {
@@ -53,7 +53,7 @@ internal sealed class StateCaptures(ReplicaHost host, RaftNodeOptions options)
                 captured.State.Dispose();
             }
         });
-        if (!host.TryPost(request, 0))
+        if (!host.TryPost(request))
         {
             throw host.Refusal();
         }
@@ -64,8 +64,7 @@ internal sealed class StateCaptures(ReplicaHost host, RaftNodeOptions options)
         host.Board.Status switch
         {
             { Failure: { } failure } => new RaftException(RaftErrorCode.Failed, $"This member has failed: {failure}"),
-            { QuarantinedAt: > 0 and var wrongAt } => new RaftException(
-                RaftErrorCode.Corruption,
+            { QuarantinedAt: > 0 and var wrongAt } => RaftException.Corruption(
                 $"The state of this member differs from that of the majority at entry {wrongAt}: it is not given away. Take it from another member."
             ),
             { Role: NodeRole.Stopped } or { AppliedIndex: > 0 } => CallErrors.Of(

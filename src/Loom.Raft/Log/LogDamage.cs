@@ -14,8 +14,7 @@ internal static class LogDamage
         new(SegmentHeader.PathOf(directory, sequence), offset, what, Remedy);
 
     public static RaftException Foreign(string path, LogIdentity found, LogIdentity expected) =>
-        new(
-            RaftErrorCode.CannotOpen,
+        RaftException.CannotOpen(
             $"{path} belongs to member {found.MemberId} of cluster {found.ClusterId:x}, not to member {expected.MemberId} of cluster {expected.ClusterId:x}. "
                 + "Put back the directory that belongs here, or choose another one."
         );

@@ -148,8 +148,7 @@ internal static class LogDirectory
                     .Content.State;
                 if (found.LastIndex > start.Index || found.HardState != new HardState(start.Term, MemberId.None))
                 {
-                    throw new RaftException(
-                        RaftErrorCode.CannotOpen,
+                    throw RaftException.CannotOpen(
                         $"{directory} already holds the log of a member (term {found.HardState.Term}, last entry {found.LastIndex}), but its identity file says that it was never formed. "
                             + "Restore the identity file that belongs to it, or move the directory away."
                     );

@@ -88,8 +88,7 @@ internal readonly record struct SegmentHeader(
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(block[4..]);
         if (format is < OldestFormat or > Format)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"{path} has format {format}; this version of Loom knows {OldestFormat} to {Format}. Start the version of Loom that wrote it."
             );
         }

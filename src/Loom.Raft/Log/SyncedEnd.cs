@@ -145,8 +145,7 @@ internal sealed class SyncedEnd : IDisposable
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(slot.AsSpan(4));
         if (format != Format)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"{path} has format {format}; this version of Loom knows {Format}. Start the version of Loom that wrote it."
             );
         }

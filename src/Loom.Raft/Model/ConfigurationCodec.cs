@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 
@@ -25,42 +24,43 @@ internal static class ConfigurationCodec
 
     public static byte[] Encode(Configuration configuration)
     {
-        ArrayBufferWriter<byte> writer = new(256);
+        using MemoryStream bytes = new(256);
+        using BinaryWriter writer = new(bytes);
         // Members that know only the first level read the first version, and the hash of an initial configuration stays.
         if (configuration.FeatureLevel == FeatureLevel.First)
         {
-            WriteByte(writer, Version);
+            writer.Write(Version);
         }
         else
         {
-            WriteByte(writer, VersionWithLevel);
-            WriteByte(writer, checked((byte)configuration.FeatureLevel));
+            writer.Write(VersionWithLevel);
+            writer.Write(checked((byte)configuration.FeatureLevel));
         }
 
-        WriteByte(writer, (byte)configuration.Goal);
-        WriteUInt16(writer, configuration.Members.Count);
+        writer.Write((byte)configuration.Goal);
+        writer.Write(checked((ushort)configuration.Members.Count));
         MemberId previous = MemberId.None;
         foreach (Member member in configuration.Members)
         {
             RequireAscending(ref previous, member.Id);
-            WriteUInt64(writer, member.Id.Value);
-            WriteUInt64(writer, member.Incarnation);
+            writer.Write(member.Id.Value);
+            writer.Write(member.Incarnation);
             WriteString(writer, member.Name);
             WriteString(writer, member.Datacenter);
-            WriteByte(writer, (byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
+            writer.Write((byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
             WriteStrings(writer, member.PeerUrls);
             WriteStrings(writer, member.ClientUrls);
         }
 
-        WriteUInt16(writer, configuration.OutgoingVoters.Count);
+        writer.Write(checked((ushort)configuration.OutgoingVoters.Count));
         previous = MemberId.None;
         foreach (MemberId id in configuration.OutgoingVoters)
         {
             RequireAscending(ref previous, id);
-            WriteUInt64(writer, id.Value);
+            writer.Write(id.Value);
         }
 
-        return writer.WrittenSpan.ToArray();
+        return bytes.ToArray();
     }
 
     /// <exception cref="InvalidDataException">The bytes are not a configuration of a version this build
@@ -137,35 +137,16 @@ internal static class ConfigurationCodec
         previous = id;
     }
 
-    private static void WriteByte(ArrayBufferWriter<byte> writer, byte value)
+    private static void WriteString(BinaryWriter writer, string value)
     {
-        writer.GetSpan(1)[0] = value;
-        writer.Advance(1);
+        byte[] text = Encoding.UTF8.GetBytes(value);
+        writer.Write(checked((ushort)text.Length));
+        writer.Write(text);
     }
 
-    private static void WriteUInt16(ArrayBufferWriter<byte> writer, int value)
+    private static void WriteStrings(BinaryWriter writer, IReadOnlyList<string> values)
     {
-        BinaryPrimitives.WriteUInt16LittleEndian(writer.GetSpan(2), checked((ushort)value));
-        writer.Advance(2);
-    }
-
-    private static void WriteUInt64(ArrayBufferWriter<byte> writer, ulong value)
-    {
-        BinaryPrimitives.WriteUInt64LittleEndian(writer.GetSpan(8), value);
-        writer.Advance(8);
-    }
-
-    private static void WriteString(ArrayBufferWriter<byte> writer, string value)
-    {
-        int length = Encoding.UTF8.GetByteCount(value);
-        WriteUInt16(writer, length);
-        Encoding.UTF8.GetBytes(value, writer.GetSpan(length));
-        writer.Advance(length);
-    }
-
-    private static void WriteStrings(ArrayBufferWriter<byte> writer, IReadOnlyList<string> values)
-    {
-        WriteByte(writer, checked((byte)values.Count));
+        writer.Write(checked((byte)values.Count));
         foreach (string value in values)
         {
             WriteString(writer, value);

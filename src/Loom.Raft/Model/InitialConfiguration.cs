@@ -211,6 +211,5 @@ internal static class InitialConfiguration
     private static string Describe(Member member) =>
         $"{member.Name}@{member.Datacenter}{(member.Role == MemberRole.Voter ? "" : "/" + member.Role.ToString().ToLowerInvariant())}={string.Join('|', member.PeerUrls)}";
 
-    private static RaftException Cannot(string why) =>
-        new(RaftErrorCode.CannotOpen, $"The cluster cannot be formed. {why}");
+    private static RaftException Cannot(string why) => RaftException.CannotOpen($"The cluster cannot be formed. {why}");
 }

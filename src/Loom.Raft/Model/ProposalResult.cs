@@ -1,6 +1,6 @@
 namespace Loom.Raft;
 
-/// <summary>Answer to a proposal.</summary>
+/// <summary>Result of a proposal.</summary>
 /// <param name="Index">Index of its entry.</param>
 /// <param name="Outcome">The replicated outcome.</param>
 /// <param name="Result">The machine's full response, or null when <paramref name="Deduplicated"/>.</param>

@@ -27,4 +27,10 @@ public class RaftException : Exception
 
     /// <summary>For a write: how long it had waited in this member. Zero: not at all, or it was not measured.</summary>
     public TimeSpan Waited { get; internal set; }
+
+    internal static RaftException CannotOpen(string message, Exception? inner = null) =>
+        new(RaftErrorCode.CannotOpen, message, inner: inner);
+
+    internal static RaftException Corruption(string message, Exception? inner = null) =>
+        new(RaftErrorCode.Corruption, message, inner: inner);
 }

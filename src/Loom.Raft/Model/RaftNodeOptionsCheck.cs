@@ -13,10 +13,7 @@ internal static class RaftNodeOptionsCheck
         List<string> errors = Errors(options);
         return errors.Count == 0
             ? options.Copy()
-            : throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                "The options cannot be used. " + string.Join(" ", errors)
-            );
+            : throw RaftException.CannotOpen("The options cannot be used. " + string.Join(" ", errors));
     }
 
     /// <summary>

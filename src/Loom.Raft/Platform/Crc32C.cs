@@ -7,7 +7,6 @@ namespace Loom.Raft.Platform;
 /// <summary>
 /// CRC-32C (Castagnoli) by the processor's instruction, the same on every processor (T4): checksums of the log, of
 /// frames, envelopes and records, and etcd's HashKV.
-/// Loom.Store compiles this file too; neither assembly shows it.
 /// </summary>
 internal static class Crc32C
 {
@@ -46,4 +45,7 @@ internal static class Crc32C
     /// are chained (L2).
     /// </summary>
     public static uint Continue(uint checksum, ReadOnlySpan<byte> bytes) => ~Append(~checksum, bytes);
+
+    /// <summary>Of a file or header that keeps its checksum in bytes 8 to 11: over all other bytes.</summary>
+    public static uint OfHeader(ReadOnlySpan<byte> bytes) => Continue(Continue(0, bytes[..8]), bytes[12..]);
 }

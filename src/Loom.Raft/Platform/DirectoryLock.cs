@@ -26,7 +26,7 @@ internal sealed class DirectoryLock : IDisposable
         }
         catch (IOException e)
         {
-            throw new RaftException(RaftErrorCode.CannotOpen, DirectoryTrouble.Describe(directory, e), inner: e);
+            throw RaftException.CannotOpen(DirectoryTrouble.Describe(directory, e), e);
         }
     }
 
@@ -48,10 +48,9 @@ internal sealed class DirectoryLock : IDisposable
         }
         catch (IOException e)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The data directory {directory} cannot be read: {e.Message}. Look at it as the user that the member runs as.",
-                inner: e
+                e
             );
         }
     }

@@ -144,7 +144,7 @@ internal static class Posix
     /// <summary>Bytes that this user may still write in a directory; long.MaxValue where the system does not tell.</summary>
     public static long FreeBytes(string directory)
     {
-        // Windows answers for a drive letter, so not for a relative path or a network share.
+        // Windows reports it for a drive letter, so not for a relative path or a network share.
         string full = Path.GetFullPath(directory);
         return OperatingSystem.IsWindows() && full.StartsWith(@"\\", StringComparison.Ordinal)
             ? long.MaxValue

@@ -10,29 +10,18 @@ namespace Loom.Raft.Proposals;
 /// Bounds (P5): bytes per message, bytes without a receipt; the rest stays in the ready queue, which the proposer's
 /// window bounds.
 /// </summary>
-internal sealed class Forwarder
+/// <param name="options">Settings and bounds.</param>
+/// <param name="log">Terms of committed entries.</param>
+/// <param name="outbox">Where messages go.</param>
+/// <param name="firstTag">Random: a receipt for this member's former life must not be taken for one of ours (it
+/// would name another entry).</param>
+internal sealed class Forwarder(ReplicaOptions options, IRaftLog log, List<ForwardMessage> outbox, ulong firstTag)
 {
-    private readonly ReplicaOptions options;
-    private readonly IRaftLog log;
-    private readonly List<ForwardMessage> outbox;
     private readonly Queue<Pending> ready = new();
     private readonly Dictionary<ulong, Pending> unreceipted = [];
     private readonly SortedSet<MemberId> connected = [];
     private long bytesInFlight;
-    private ulong nextTag;
-
-    /// <param name="options">Settings and bounds.</param>
-    /// <param name="log">Terms of committed entries.</param>
-    /// <param name="outbox">Where messages go.</param>
-    /// <param name="firstTag">Random: a receipt for this member's former life must not be taken for one of ours (it
-    /// would name another entry).</param>
-    public Forwarder(ReplicaOptions options, IRaftLog log, List<ForwardMessage> outbox, ulong firstTag)
-    {
-        this.options = options;
-        this.log = log;
-        this.outbox = outbox;
-        nextTag = firstTag == 0 ? 1 : firstTag;
-    }
+    private ulong nextTag = firstTag == 0 ? 1 : firstTag;
 
     /// <summary>Silence after which an attempt is repeated.</summary>
     public long ResendAfter => options.ElectionTimeout;
@@ -125,7 +114,7 @@ internal sealed class Forwarder
     }
 
     /// <summary>The core's response to one that was proposed here. True: refused.</summary>
-    public bool AnsweredHere(Pending pending, in ProposalResponse response)
+    public bool HandleLocalResponse(Pending pending, in ProposalResponse response)
     {
         if (response.Refusal == ProposalRefusal.None)
         {

@@ -52,7 +52,7 @@ internal sealed class Pending
 
     public required ReadOnlyMemory<byte> Payload { get; init; }
 
-    /// <summary>Null once its caller was answered; the proposal may still have to be settled (P1).</summary>
+    /// <summary>Null once its caller has its result; the proposal may still have to be settled (P1).</summary>
     public ProposalRequest? Request { get; set; }
 
     public ProposalId Id { get; set; }

@@ -12,7 +12,7 @@ internal readonly record struct SettledProposal(ProposalId Id, bool Applied, Pro
 /// Invariants: every number below <see cref="Floor"/> is settled; the number at the floor is not (or floor = next);
 /// next ≤ floor + capacity.
 /// It also keeps how the last <c>capacity</c> settled ones ended: a request that comes after the floor passed is
-/// answered from here, for the replicated table forgot (P1).
+/// given its result from here, for the replicated table forgot (P1).
 /// </summary>
 internal sealed class PendingProposals(int capacity)
 {

@@ -97,7 +97,7 @@ internal sealed class Proposer
     /// <summary>The response of the core here.</summary>
     public void OnResponseHere(long now, Pending pending, in ProposalResponse response)
     {
-        if (forwarder.AnsweredHere(pending, response))
+        if (forwarder.HandleLocalResponse(pending, response))
         {
             OnRefused(now, pending, response.Refusal);
         }
@@ -307,7 +307,7 @@ internal sealed class Proposer
     /// <summary>Something was sent: its silence must be noticed.</summary>
     public void NoticeSent(long now) => SweepAt = Math.Min(SweepAt, now + forwarder.ResendAfter);
 
-    /// <summary>Every caller is answered with what is known; for a replica that failed or closes.</summary>
+    /// <summary>Every caller is told what is known; for a replica that failed or closes.</summary>
     public void ConcludeAll(RaftErrorCode code)
     {
         unsettled.ForEachNumbered((unsettled, code), ConcludeIfAsked);

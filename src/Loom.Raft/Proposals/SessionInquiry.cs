@@ -5,7 +5,7 @@ namespace Loom.Raft.Proposals;
 
 /// <summary>
 /// What the sessions of an installed state are asked about the proposals of this process (P3): entries that would have
-/// answered never come by here.
+/// given their results never come by here.
 /// </summary>
 /// <param name="Ids">Commands that are not settled.</param>
 /// <param name="Opening">The session on its way, if one is.</param>

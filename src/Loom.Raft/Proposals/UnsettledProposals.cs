@@ -4,11 +4,11 @@ namespace Loom.Raft.Proposals;
 
 /// <summary>
 /// Every proposal of this process that is not settled: those that wait for a number, those that have one, and the entry
-/// that opens the session. A proposal ends here: its caller is answered, and its number is settled.
+/// that opens the session. A proposal ends here: its caller gets the result, and its number is settled.
 /// </summary>
 /// <param name="options">Settings and bounds.</param>
 /// <param name="forwarder">Follows the attempts of each proposal until it is settled.</param>
-/// <param name="completions">Where answers to callers go.</param>
+/// <param name="completions">Where results for callers go.</param>
 /// <param name="firstNonce">Random.</param>
 internal sealed class UnsettledProposals(
     ReplicaOptions options,
@@ -103,7 +103,7 @@ internal sealed class UnsettledProposals(
     public void Refuse(ProposalRequest request, RaftErrorCode code) =>
         completions.Add(new ProposalCompletion(request, default, code, WriteOutcome.NotApplied, default));
 
-    /// <summary>Answers the caller, if it still waits. The proposal stays until it is settled (P1).</summary>
+    /// <summary>Gives the caller its result, if it still waits. The proposal stays until it is settled (P1).</summary>
     public void Complete(Pending pending, RaftErrorCode error, WriteOutcome known, in ProposalResult result)
     {
         if (pending.Request is { } request)

@@ -6,7 +6,7 @@ internal static class Majority
     /// <summary>
     /// The largest value that more than half of the voters reach: with match indexes, what a majority holds; with votes
     /// (1 yes, 0 open, -1 no),
-    /// 1 = won, 0 = open, -1 = lost. Every voter is looked at, never only the first ones that answered.
+    /// 1 = won, 0 = open, -1 = lost. Every voter is looked at, never only the first ones that responded.
     /// </summary>
     /// <param name="voters">Positions of the voters in <paramref name="values"/>. None: <see cref="long.MaxValue"/>, so
     /// that an absent half of a joint configuration restrains nothing.</param>

@@ -40,8 +40,7 @@ internal static class AppliedSection
 
         if (bytes[0] != Version)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"the sessions beside the state are of format {bytes[0]}, this version of Loom knows {Version}: start the version that wrote them, or a newer one"
             );
         }
@@ -69,8 +68,7 @@ internal static class AppliedSection
     public static long ClusterTimeOf(ReadOnlySpan<byte> bytes) => Decode(bytes, new SessionTable()).ClusterTime;
 
     private static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
+        RaftException.Corruption(
             $"the sessions beside the state cannot be read: {what}. Let this member take its state from another one: move its data directory away and start it again"
         );
 }

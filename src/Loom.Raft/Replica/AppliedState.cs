@@ -43,7 +43,7 @@ internal sealed class AppliedState(
         exchange.Applied(now, core.Term, core.Configuration, batch.Marks);
 
         // After the state was found to be wrong, the outcomes of calls in flight are not reported. The sessions of the
-        // state that replaces it answer these calls (P3).
+        // state that replaces it settle these calls (P3).
         if (!exchange.IsQuarantined)
         {
             foreach (LocalOutcome outcome in batch.Local)
@@ -58,7 +58,7 @@ internal sealed class AppliedState(
     }
 
     /// <summary>
-    /// The state jumped over entries that were never applied here. Callers that wait for one of them are answered by
+    /// The state jumped over entries that were never applied here. Callers that wait for one of them are settled by
     /// the sessions of the new state (P3).
     /// </summary>
     public void OnInstalled(long now, SnapshotInstalled installed)

@@ -240,7 +240,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
         if (response.Verdict == SessionVerdict.Wait)
         {
             // The first application stands earlier in this very batch: its outcome must be there before the repeat can
-            // be answered.
+            // get a result.
             ApplyGathered();
             response = sessions.Decide(entry.Index, entry.ClusterTime, header.Id, header.Floor);
         }
@@ -264,8 +264,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     {
         if (!Envelope.Verify(entry.Kind, entry.Body.Span, out string problem))
         {
-            throw new RaftException(
-                RaftErrorCode.Corruption,
+            throw RaftException.Corruption(
                 $"entry {entry.Index} of term {entry.Term} is damaged ({problem}): this replica cannot apply it; move its data directory away and let it rejoin as a new member"
             );
         }
@@ -350,7 +349,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
             );
         }
 
-        // Answers and payloads must not live on in the scratch arrays.
+        // Results and payloads must not live on in the scratch arrays.
         Array.Clear(decided, 0, work.Entries.Count);
         Array.Clear(batch, 0, work.Entries.Count);
         Array.Clear(results, 0, work.Entries.Count);

@@ -14,8 +14,6 @@ internal sealed record ApplyWork(IReadOnlyList<Entry> Entries, IReadOnlyList<Loc
 {
     public long FirstIndex => Entries[0].Index;
 
-    public long LastIndex => Entries[^1].Index;
-
     /// <summary>Its first entries, and the rest. At least one on each side.</summary>
     public (ApplyWork First, ApplyWork Second) SplitAt(int count) =>
         (

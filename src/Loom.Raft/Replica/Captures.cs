@@ -18,7 +18,7 @@ internal sealed class Captures(
     List<CaptureRequested> effects
 )
 {
-    /// <summary>Answered with null when it is refused.</summary>
+    /// <summary>Completed with null when it is refused.</summary>
     public void Take(CaptureRequested request)
     {
         if (!gate.GivesState)

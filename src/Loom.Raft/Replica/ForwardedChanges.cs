@@ -12,7 +12,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     /// <summary>Changes that the leader works on at a time; one more waits at its member.</summary>
     private const int MaxOpen = 64;
 
-    private const int MaxAnswered = 1024;
+    private const int MaxOutcomes = 1024;
 
     /// <summary>
     /// A member asks once in each election timeout while its caller waits. One that has not asked for so many of them
@@ -21,13 +21,13 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     private const int Timeout = 5;
 
     private readonly List<Open> open = [];
-    private readonly Queue<ForwardChangeOutcome> answered = [];
+    private readonly Queue<ForwardChangeOutcome> outcomes = [];
 
     public bool AreNone => open.Count == 0;
 
     public void Take(long now, ForwardChange message)
     {
-        foreach (ForwardChangeOutcome known in answered)
+        foreach (ForwardChangeOutcome known in outcomes)
         {
             if (known.To == message.From && known.Tag == message.Tag && known.Term == message.Term)
             {
@@ -71,7 +71,7 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     public void Clear() => open.Clear();
 
     /// <summary>
-    /// A request to the leader of another term may have been answered by a later leader since, and its caller, too.
+    /// A request to the leader of another term may have got its response from a later leader since, and its caller, too.
     /// </summary>
     private bool Leads(long term)
     {
@@ -87,10 +87,10 @@ internal sealed class ForwardedChanges(ReplicaOptions options, RaftCore core, Re
     private void Respond(ForwardChangeOutcome outcome)
     {
         effects.Forward.Add(outcome);
-        answered.Enqueue(outcome);
-        if (answered.Count > MaxAnswered)
+        outcomes.Enqueue(outcome);
+        if (outcomes.Count > MaxOutcomes)
         {
-            _ = answered.Dequeue();
+            _ = outcomes.Dequeue();
         }
     }
 

@@ -5,7 +5,7 @@ namespace Loom.Raft.Replica;
 
 /// <summary>
 /// Gathers everything that wants to be appended here in one step, forwarded or local, into one Propose, and sends each
-/// answer back to where it came from.
+/// response back to where it came from.
 /// Every body is verified before it can be appended (L10). Nothing stays in here after a step.
 /// </summary>
 internal sealed class LeaderIntake(

@@ -17,7 +17,7 @@ internal readonly record struct MembershipCompletion(MembershipRequest Request, 
 /// <summary>
 /// Brings changes of the members to their end. The leader decides each by its own configuration
 /// (<see cref="MembershipPlan"/>), proposes it, and looks again until it stands committed. Another member sends its
-/// callers' changes to the leader, again and again until one answers. What was done already is not done again: the
+/// callers' changes to the leader, again and again until one responds. What was done already is not done again: the
 /// configurations of the log tell.
 /// </summary>
 internal sealed class MembershipRequests(

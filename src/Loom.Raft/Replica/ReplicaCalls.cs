@@ -27,7 +27,7 @@ internal sealed class ReplicaCalls(
     public long NextDeadline =>
         Math.Min(Math.Min(transfers.NextDeadline, changes.NextDeadline), Math.Min(proposer.SweepAt, reads.SweepAt));
 
-    /// <summary>What a caller asks for. A failed or closed replica still answers.</summary>
+    /// <summary>What a caller asks for. A failed or closed replica still responds.</summary>
     public void Take(long now, CallerEvent one)
     {
         switch (one)

@@ -110,7 +110,7 @@ internal sealed class ReplicaCore
 
     /// <summary>
     /// S5: at this index the state here was found to differ from that of a strict majority. Nothing is applied or
-    /// answered any more until it is replaced. 0: it is not.
+    /// served any more until it is replaced. 0: it is not.
     /// </summary>
     public long QuarantinedAt => exchange.QuarantinedAt;
 
@@ -180,7 +180,7 @@ internal sealed class ReplicaCore
     {
         switch (one)
         {
-            // A failed or closed replica still answers its callers, and does nothing else.
+            // A failed or closed replica still responds to its callers, and does nothing else.
             case CallerEvent e:
                 calls.Take(now, e);
                 break;

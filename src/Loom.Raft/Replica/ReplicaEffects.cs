@@ -27,7 +27,7 @@ internal sealed class ReplicaEffects
     public List<ApplyWork> Apply { get; } = [];
 
     /// <summary>
-    /// Not null: hand it to the applier, behind <see cref="Apply"/>, and answer with what <see cref="Applier.Switch"/>
+    /// Not null: hand it to the applier, behind <see cref="Apply"/>, and respond with what <see cref="Applier.Switch"/>
     /// returns.
     /// </summary>
     public InstallWork? Install { get; set; }
@@ -39,7 +39,7 @@ internal sealed class ReplicaEffects
     public bool SnapshotWanted { get; set; }
 
     /// <summary>
-    /// Have the applier capture its state between two works, and answer each with a <see cref="StateCaptured"/>.
+    /// Have the applier capture its state between two works, and respond to each with a <see cref="StateCaptured"/>.
     /// </summary>
     public List<CaptureRequested> Captures { get; } = [];
 

@@ -12,7 +12,7 @@ namespace Loom.Raft.Replica;
 /// </summary>
 internal abstract record ReplicaEvent;
 
-/// <summary>What a caller on this member asks for. It is taken and answered even after this replica failed.</summary>
+/// <summary>What a caller on this member asks for. It is taken and gets a result even after this replica failed.</summary>
 internal abstract record CallerEvent : ReplicaEvent;
 
 /// <summary>
@@ -86,7 +86,7 @@ internal sealed record SnapshotInstalled(OpenedState Opened, SessionResponses Re
 internal sealed record LaterStateNeeded(long Index) : ReplicaEvent;
 
 /// <summary>
-/// Someone wants the state, to send it or to keep it. Answered once by <paramref name="Done"/>, which must be quick:
+/// Someone wants the state, to send it or to keep it. Completed once by <paramref name="Done"/>, which must be quick:
 /// null when there is nothing to capture, or no replica any more.
 /// </summary>
 internal sealed record CaptureRequested(Action<CapturedSnapshot?> Done) : ReplicaEvent;

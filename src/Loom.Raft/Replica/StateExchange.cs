@@ -20,7 +20,7 @@ internal sealed class StateExchange(MemberId self, List<Message> control)
     /// </summary>
     public long QuarantinedAt { get; private set; }
 
-    /// <summary>The state here is wrong: nothing is applied, answered or given away until it is replaced.</summary>
+    /// <summary>The state here is wrong: nothing is applied, served or given away until it is replaced.</summary>
     public bool IsQuarantined => QuarantinedAt > 0;
 
     /// <summary>

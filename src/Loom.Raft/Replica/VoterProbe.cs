@@ -5,7 +5,7 @@ namespace Loom.Raft.Replica;
 
 /// <summary>
 /// Finds out which voters can write, before the leader changes them for a caller (E12). A member that was well a moment
-/// ago may be dead by now. And in a quiet cluster a member whose disk hangs answers heartbeats and lacks nothing. So
+/// ago may be dead by now. And in a quiet cluster a member whose disk hangs responds to heartbeats and lacks nothing. So
 /// the leader appends an empty entry, and each voter of before and after must flush it or turn out to be missing.
 /// </summary>
 internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, ConsensusDriver consensus, IReplicaLog log)

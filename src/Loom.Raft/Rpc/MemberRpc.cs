@@ -11,19 +11,13 @@ namespace Loom.Raft;
 /// A request may arrive twice, so a handler must be safe to run twice. Every member of the cluster may ask; users are
 /// not checked. Topics that begin with <c>loom.</c> are Loom's own.
 /// </remarks>
-internal sealed class MemberRpc
+internal sealed class MemberRpc(
+    RpcHandlers own,
+    Func<(MemberId Self, Configuration Members)> cluster,
+    Func<MemberId, RpcRequest, CancellationToken, Task<RpcResponse>> askPeer
+)
 {
-    private readonly RpcHandlers own;
-    private readonly Func<(MemberId Self, Configuration Members)> cluster;
-    private readonly Func<MemberId, RpcRequest, CancellationToken, Task<RpcResponse>> askPeer;
-
-    internal MemberRpc(
-        RpcHandlers own,
-        Func<(MemberId Self, Configuration Members)> cluster,
-        Func<MemberId, RpcRequest, CancellationToken, Task<RpcResponse>> askPeer
-    ) => (this.own, this.cluster, this.askPeer) = (own, cluster, askPeer);
-
-    /// <summary>This member answers the topic until the result is disposed of.</summary>
+    /// <summary>This member serves the topic until the result is disposed of.</summary>
     /// <param name="topic">1 to 64 ASCII characters.</param>
     /// <param name="response">Gets the request and returns at most 1 MiB. It runs on the thread pool, at most 32 times at
     /// once. Its token fires when the caller's time is over. The caller gets the message of an exception.</param>

@@ -57,7 +57,7 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
         }
     }
 
-    /// <summary>Answers all who wait, and ends the lines. More than once is fine.</summary>
+    /// <summary>Responds to all who wait, and ends the lines. More than once is fine.</summary>
     public void Dispose()
     {
         closing.Cancel();
@@ -80,14 +80,14 @@ internal sealed class PeerRpc(Func<PeerTransport> transport) : IDisposable
             Lines lines = peers.GetValueOrDefault(peer) ?? (peers[peer] = new Lines());
             if (lines.Waiting.Count == MaxWaiting)
             {
-                return RpcResponse.None($"was not asked: {MaxWaiting} other questions wait for it");
+                return RpcResponse.None($"was not asked: {MaxWaiting} other RPCs wait for it");
             }
 
             lines.Waiting.Add(waiting);
             if (lines.Waiting.Count > lines.Idle && lines.Count < MaxLines)
             {
                 // The thread outlives the caller, and must not keep its context.
-                new Thread(() => Run(peer, lines)) { IsBackground = true, Name = "loom questions" }.UnsafeStart();
+                new Thread(() => Run(peer, lines)) { IsBackground = true, Name = "loom rpc" }.UnsafeStart();
                 lines.Count++;
                 lines.Idle++;
             }

@@ -55,7 +55,7 @@ internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDispo
         e switch
         {
             SocketException => $"cannot be reached: {e.Message}",
-            WireException { IsUnknownChannel: true } => "runs an older version of Loom, which answers no questions",
+            WireException { IsUnknownChannel: true } => "runs an older version of Loom, which serves no RPCs",
             _ => $"did not answer: {e.Message}",
         };
 }

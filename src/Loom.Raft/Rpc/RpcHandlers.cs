@@ -10,7 +10,7 @@ using RpcHandler = System.Func<
 namespace Loom.Raft.Rpc;
 
 /// <summary>
-/// What this member answers, by topic. RpcHandlers run on the thread pool, and none of their faults reaches the replica.
+/// What this member serves, by topic. Handlers run on the thread pool, and none of their faults reaches the replica.
 /// </summary>
 internal sealed class RpcHandlers
 {
@@ -54,7 +54,7 @@ internal sealed class RpcHandlers
         }
     }
 
-    /// <summary>Answers one request after the other, on the connection's own thread, until the caller hangs up.</summary>
+    /// <summary>Serves one request after the other, on the connection's own thread, until the caller hangs up.</summary>
     public void Serve(BulkConnection connection)
     {
         try

@@ -4,7 +4,7 @@ namespace Loom.Raft.Rpc;
 
 /// <summary>The response to a <see cref="RpcRequest"/>, or why there is none. On the wire: problem | bytes.</summary>
 /// <param name="Bytes">The handler's own format.</param>
-/// <param name="Problem">Continues a sentence that begins with the member's name; null: it answered.</param>
+/// <param name="Problem">Continues a sentence that begins with the member's name; null: it responded.</param>
 internal sealed record RpcResponse(ReadOnlyMemory<byte> Bytes, string? Problem = null)
 {
     public const int MaxBytes = 1024 * 1024;

@@ -7,8 +7,8 @@ internal interface ISnapshotOrigin
     SnapshotRefusal? Refuse(long minIndex);
 
     /// <summary>
-    /// Captures the state between two applied batches; the state goes on. Answers once, from any thread: null if it
-    /// cannot be captured. May never answer while the member closes.
+    /// Captures the state between two applied batches; the state goes on. Responds once, from any thread: null if it
+    /// cannot be captured. May never respond while the member closes.
     /// The response must be quick: it is given by a thread that others wait for.
     /// </summary>
     void Capture(Action<CapturedSnapshot?> captured);

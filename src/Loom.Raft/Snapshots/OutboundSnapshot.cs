@@ -20,7 +20,7 @@ internal sealed class OutboundSnapshot(MemberId receiver, long since)
     /// <summary>When it was asked for: its age is bounded, because compaction waits for it (S4).</summary>
     public long Since { get; } = since;
 
-    /// <summary>Null until the replica has answered.</summary>
+    /// <summary>Null until the replica has responded.</summary>
     public CapturedSnapshot? Captured { get; set; }
 
     /// <summary>A thread sends it, or waits for its capture.</summary>

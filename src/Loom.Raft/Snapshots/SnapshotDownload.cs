@@ -162,8 +162,7 @@ internal sealed class SnapshotDownload(
         if (!mine.IsWhole(end))
         {
             throw new InstallationException(
-                new RaftException(
-                    RaftErrorCode.Corruption,
+                RaftException.Corruption(
                     $"{end.Chunks} chunks were sent and {mine.Position.Chunks} arrived, or not the same"
                 )
             );

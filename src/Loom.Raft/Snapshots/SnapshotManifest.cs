@@ -26,4 +26,15 @@ internal sealed record SnapshotManifest(
     StatePosition At,
     ConfigurationAt Configuration,
     ReadOnlyMemory<byte> Header
-);
+)
+{
+    /// <summary>
+    /// Whether its cluster had this token. The ids of the members show it. False also if every member was added later,
+    /// with a random id.
+    /// </summary>
+    public bool HasToken(string token) =>
+        Configuration.Configuration.Members.Any(m =>
+            m.Id == InitialConfiguration.IdOf(token, m.Name)
+            || m.Id == InitialConfiguration.RejoinIdOf(token, m.Name, m.Incarnation)
+        );
+}

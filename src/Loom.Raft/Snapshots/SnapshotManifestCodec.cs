@@ -72,6 +72,24 @@ internal static class SnapshotManifestCodec
         }
     }
 
+    /// <summary>Decodes the manifest of a backup.</summary>
+    /// <exception cref="RaftException">Corruption: damaged. CannotOpen: of a version that this build does not know.</exception>
+    public static SnapshotManifest DecodeStored(ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            return Decode(bytes);
+        }
+        catch (InvalidDataException e)
+        {
+            throw new RaftException(
+                IsOfOtherVersion(bytes) ? RaftErrorCode.CannotOpen : RaftErrorCode.Corruption,
+                $"The snapshot cannot be read: {e.Message}.",
+                inner: e
+            );
+        }
+    }
+
     /// <summary>It begins as a manifest of a version that this build does not know.</summary>
     public static bool IsOfOtherVersion(ReadOnlySpan<byte> bytes) =>
         bytes.Length >= PrefixBytes

@@ -315,7 +315,7 @@ internal sealed class SnapshotSender(
     {
         long until = now() + limits.CaptureTime;
         CapturedSnapshot? result = null;
-        bool answered = false,
+        bool responded = false,
             abandoned = false;
         origin.Capture(captured =>
         {
@@ -327,18 +327,18 @@ internal sealed class SnapshotSender(
                 }
                 else
                 {
-                    (result, answered) = (captured, true);
+                    (result, responded) = (captured, true);
                 }
                 Monitor.PulseAll(gate);
             }
         });
         lock (gate)
         {
-            while (!answered && !closing && now() < until)
+            while (!responded && !closing && now() < until)
             {
                 Monitor.Wait(gate, 100);
             }
-            abandoned = !answered;
+            abandoned = !responded;
             return result;
         }
     }

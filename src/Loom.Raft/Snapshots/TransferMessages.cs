@@ -47,7 +47,7 @@ internal enum RefusalReason : byte
 internal sealed record SnapshotOffer(long EstimatedBytes, ReadOnlyMemory<byte> Manifest);
 
 /// <summary>
-/// After the last chunk, from the source; the receiver answers with an empty SnapshotDone when it has the same.
+/// After the last chunk, from the source; the receiver responds with an empty SnapshotDone when it has the same.
 /// </summary>
 /// <param name="Chunks">How many there were.</param>
 /// <param name="Bytes">How many bytes of state in them.</param>

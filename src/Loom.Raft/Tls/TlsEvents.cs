@@ -1,7 +1,4 @@
-// Loom.Server compiles this file, too, and has the namespace already.
-#pragma warning disable IDE0005
 using Microsoft.Extensions.Logging;
-#pragma warning restore IDE0005
 
 namespace Loom.Raft.Tls;
 

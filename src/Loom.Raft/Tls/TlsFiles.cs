@@ -1,9 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
-// Loom.Server compiles this file, too, and has the namespace already.
-#pragma warning disable IDE0005
-#pragma warning restore IDE0005
 
 namespace Loom.Raft.Tls;
 

@@ -17,28 +17,21 @@ internal sealed class TlsFileException(string message, string fix) : Exception(m
 /// What the files of a <see cref="TlsOptions"/> held when they were read: the certificate with its key and
 /// intermediates, and whom it trusts. Never changes.
 /// </summary>
-internal sealed class TlsMaterial
+internal sealed class TlsMaterial(
+    SslStreamCertificateContext certificate,
+    X509Certificate2Collection chain,
+    X509Certificate2Collection? authorities
+)
 {
-    private TlsMaterial(
-        SslStreamCertificateContext certificate,
-        X509Certificate2Collection chain,
-        X509Certificate2Collection? authorities
-    )
-    {
-        Chain = chain;
-        Certificate = certificate;
-        Authorities = authorities;
-    }
-
-    public SslStreamCertificateContext Certificate { get; }
+    public SslStreamCertificateContext Certificate { get; } = certificate;
 
     public X509Certificate2 Leaf => Certificate.TargetCertificate;
 
     /// <summary>The certificates of its file: its own, then the intermediates.</summary>
-    public X509Certificate2Collection Chain { get; }
+    public X509Certificate2Collection Chain { get; } = chain;
 
     /// <summary>Null: those of the machine.</summary>
-    public X509Certificate2Collection? Authorities { get; }
+    public X509Certificate2Collection? Authorities { get; } = authorities;
 
     /// <param name="names">Only the names are taken from here, for messages.</param>
     /// <param name="certificate">PEM.</param>

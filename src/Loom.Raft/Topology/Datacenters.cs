@@ -10,19 +10,11 @@ internal sealed record Datacenter(string Name, IReadOnlyList<Member> Members)
 /// <summary>A configuration seen by datacenter, in ordinal order of their names.</summary>
 internal static class Datacenters
 {
-    public static IReadOnlyList<Datacenter> Of(Configuration configuration)
-    {
-        SortedDictionary<string, List<Member>> byName = new(StringComparer.Ordinal);
-        foreach (Member member in configuration.Members)
-        {
-            if (!byName.TryGetValue(member.Datacenter, out List<Member>? members))
-            {
-                byName.Add(member.Datacenter, members = []);
-            }
-
-            members.Add(member);
-        }
-
-        return [.. byName.Select(d => new Datacenter(d.Key, d.Value))];
-    }
+    public static IReadOnlyList<Datacenter> Of(Configuration configuration) =>
+        [
+            .. configuration
+                .Members.GroupBy(member => member.Datacenter)
+                .OrderBy(same => same.Key, StringComparer.Ordinal)
+                .Select(same => new Datacenter(same.Key, [.. same])),
+        ];
 }

@@ -20,9 +20,6 @@ internal static class FurtherLosses
         params IReadOnlyCollection<CutLink> cuts
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(lost);
-        ArgumentNullException.ThrowIfNull(cuts);
         string whole = PlacementSentence.Of(configuration);
         if (noQuorum)
         {
@@ -60,8 +57,6 @@ internal static class FurtherLosses
     /// <param name="lost">Members that are lost now, or cannot be counted on, of any role.</param>
     public static bool CanCommit(Configuration configuration, IReadOnlyCollection<MemberId> lost)
     {
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(lost);
         return new LossSearch(configuration).Survives(lost);
     }
 
@@ -78,9 +73,6 @@ internal static class FurtherLosses
         params IReadOnlyCollection<CutLink> cuts
     )
     {
-        ArgumentNullException.ThrowIfNull(configuration);
-        ArgumentNullException.ThrowIfNull(lost);
-        ArgumentNullException.ThrowIfNull(cuts);
         return Math.Max(0, Further(configuration, lost, cuts));
     }
 

@@ -12,11 +12,11 @@ internal sealed class PlacementPlan
     private PlacementPlan(PlacementGoal goal, IReadOnlyList<PlannedDatacenter> datacenters)
     {
         Configuration configuration = ConfigurationOf(goal, datacenters);
-        Answers = PlacementAnswer.Of(configuration);
-        mend = Answers[0].IsYes ? null : PlacementFix.Of(datacenters);
-        if (!Answers[1].IsYes && Answers[0].IsYes && datacenters.Any(d => d.Standbys > 0))
+        Checks = PlacementCheck.Of(configuration);
+        mend = Checks[0].IsYes ? null : PlacementFix.Of(datacenters);
+        if (!Checks[1].IsYes && Checks[0].IsYes && datacenters.Any(d => d.Standbys > 0))
         {
-            Answers = [.. Answers, AfterRepair(configuration)];
+            Checks = [.. Checks, AfterRepair(configuration)];
         }
     }
 
@@ -27,7 +27,7 @@ internal sealed class PlacementPlan
     public static int MaxMembers => 60;
 
     /// <summary>What may be lost: any one datacenter, and one more member after that.</summary>
-    public IReadOnlyList<PlacementAnswer> Answers { get; }
+    public IReadOnlyList<PlacementCheck> Checks { get; }
 
     /// <summary>
     /// The smallest change after which any one datacenter may be lost, as steps; empty: it may be lost already.
@@ -42,7 +42,6 @@ internal sealed class PlacementPlan
     /// <exception cref="ArgumentException">The plan has no voter, or too many members.</exception>
     public static PlacementPlan Of(PlacementGoal goal, IReadOnlyList<PlannedDatacenter> datacenters)
     {
-        ArgumentNullException.ThrowIfNull(datacenters);
         long voters = datacenters.Sum(d => (long)d.Voters);
         if (voters == 0)
         {
@@ -63,7 +62,7 @@ internal sealed class PlacementPlan
     /// <summary>
     /// One more member, once standbys stand in for a lost datacenter (<see cref="Autopilot"/>).
     /// </summary>
-    private static PlacementAnswer AfterRepair(Configuration configuration)
+    private static PlacementCheck AfterRepair(Configuration configuration)
     {
         const string Question = "And half a minute later, once standbys stand in?";
         foreach (Datacenter lost in Topology.Datacenters.Of(configuration))
@@ -73,7 +72,7 @@ internal sealed class PlacementPlan
             PlacementProof proof = PlacementProof.Of(repaired, missing);
             if (proof.AnyMembers < 1)
             {
-                return new PlacementAnswer(
+                return new PlacementCheck(
                     Question,
                     false,
                     CounterExample.Of(repaired, [], new Loss([lost.Name], proof.FatalMembers))
@@ -81,7 +80,7 @@ internal sealed class PlacementPlan
             }
         }
 
-        return new PlacementAnswer(Question, true, "");
+        return new PlacementCheck(Question, true, "");
     }
 
     private static Configuration Repaired(Configuration configuration, MemberId[] missing)

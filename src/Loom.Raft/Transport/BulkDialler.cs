@@ -30,7 +30,7 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
             bool isUnknown =
                 response.Reason == ChannelHandshake.UnknownChannel(channel)
                 && response.Verdict == HelloVerdict.Unavailable;
-            HelloResponse outcome = isUnknown ? response : context.Gate.Answered(id, response);
+            HelloResponse outcome = isUnknown ? response : context.Gate.OnResponse(id, response);
             if (outcome.Verdict != HelloVerdict.Accepted)
             {
                 throw new WireException(

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The first bytes of a channel: the dialling side sends the magic and a Hello frame, the other answers with a HelloResponse
+/// The first bytes of a channel: the dialling side sends the magic and a Hello frame, the other responds with a HelloResponse
 /// frame. Nothing else is read from a connection before its hello is accepted, and nothing here waits longer than the
 /// deadline, so a port scan or a health check costs one thread for that long (N2).
 /// </summary>

@@ -10,21 +10,12 @@ namespace Loom.Raft.Transport;
 /// SslStream's synchronous half does all its work on the calling thread.
 /// One thread at a time uses it. To end that thread's wait, another thread hangs the socket up.
 /// </summary>
-internal sealed class ChannelWire : IDisposable
+internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? inner) : IDisposable
 {
-    private readonly SslStream? tls;
-    private readonly SocketStream? inner;
     private IDisposable? trust;
 
-    private ChannelWire(Socket socket, SslStream? tls, SocketStream? inner)
-    {
-        Socket = socket;
-        this.tls = tls;
-        this.inner = inner;
-    }
-
     /// <summary>Its owner's: not closed from here.</summary>
-    public Socket Socket { get; }
+    public Socket Socket { get; } = socket;
 
     /// <summary>What the other side showed and was found good; null: nothing was asked for.</summary>
     public X509Certificate2? Certificate { get; private init; }

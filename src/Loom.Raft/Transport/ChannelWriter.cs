@@ -152,7 +152,7 @@ internal sealed class ChannelWriter(Peer peer, TransportContext context)
         {
             Frame.AppendChunk(output, ref rest, inner, first);
             Send(wire);
-            // Between two chunks heartbeats, votes and answers pass (P5). They are small, so this cannot recurse.
+            // Between two chunks heartbeats, votes and responses pass (P5). They are small, so this cannot recurse.
             if (rest.Length > 0)
             {
                 _ = WriteWaiting(wire, urgentOnly: true);

@@ -100,7 +100,7 @@ internal sealed class Peer : IDisposable
         {
             incoming[(int)channel]?.Dispose();
             incoming[(int)channel] = socket;
-            // Accepted while this peer closes: the connection is ended here, or it would answer for a member that is
+            // Accepted while this peer closes: the connection is ended here, or it would respond for a member that is
             // gone.
             if (stopping)
             {
@@ -251,7 +251,7 @@ internal sealed class Peer : IDisposable
         PeerConnections seen = Connections();
         try
         {
-            // A refusal at an address where the peer never answered says nothing of its process.
+            // A refusal at an address where the peer never responded says nothing of its process.
             PeerDial
                 .Connect(control.ReachedAt ?? [.. Target.AllUrls], context.Settings.ConnectLimit, static _ => { })
                 .Socket.Dispose();

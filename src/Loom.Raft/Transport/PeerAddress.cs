@@ -95,5 +95,5 @@ internal readonly record struct PeerAddress(string Host, int Port, bool IsSecure
         );
 
     private static RaftException Cannot(string url, string why) =>
-        new(RaftErrorCode.CannotOpen, $"the peer URL '{url}' cannot be used: {why}");
+        RaftException.CannotOpen($"the peer URL '{url}' cannot be used: {why}");
 }

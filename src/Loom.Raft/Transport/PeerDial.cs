@@ -79,7 +79,7 @@ internal static class PeerDial
             return;
         }
 
-        // Other systems would wait up to 75 s for an address that does not answer.
+        // Other systems would wait up to 75 s for an address that does not respond.
         socket.Blocking = false;
         try
         {

@@ -366,8 +366,8 @@ internal interface IPeerGate
     HelloResponse Validate(PeerHello hello, out bool news);
 
     /// <summary>
-    /// Learns what a peer that we dialled answered. The verdict of both sides together: anything but Accepted and the
+    /// Learns what a peer that we dialled said. The verdict of both sides together: anything but Accepted and the
     /// connection is closed.
     /// </summary>
-    HelloResponse Answered(MemberId peer, HelloResponse response);
+    HelloResponse OnResponse(MemberId peer, HelloResponse response);
 }

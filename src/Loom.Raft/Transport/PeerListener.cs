@@ -41,8 +41,7 @@ internal sealed class PeerListener : IDisposable
         tls = !address.IsSecure
             ? null
             : context.Tls
-                ?? throw new RaftException(
-                    RaftErrorCode.CannotOpen,
+                ?? throw RaftException.CannotOpen(
                     $"{address} asks for TLS, and this member has no certificate for members: give it one (--peer-cert-file and --peer-key-file, LoomOptions.PeerTls), or write http://."
                 );
         listener = address.Listen(backlog: 128);
@@ -269,7 +268,7 @@ internal sealed class PeerListener : IDisposable
 
     /// <summary>
     /// This thread is the transfer's for as long as it takes (N1): the owner sends a snapshot on it, or
-    /// answers requests.
+    /// serves requests.
     /// </summary>
     private void ServeBulk(ChannelWire wire, Peer peer, ChannelKind channel)
     {

@@ -38,7 +38,7 @@ internal sealed class SendingChannel : IDisposable
     private PeerTarget target;
     private bool isElsewhere;
 
-    /// <summary>The peer itself answered the last attempt, whatever it said.</summary>
+    /// <summary>The peer itself responded to the last attempt, whatever it said.</summary>
     private bool isThere;
     private readonly SeededRandom jitter;
 
@@ -110,7 +110,7 @@ internal sealed class SendingChannel : IDisposable
 
     /// <summary>
     /// The peer has just dialled us, so it is there: no more back-off, and an attempt that still waits for its first
-    /// answer begins anew, for that packet was lost.
+    /// response begins anew, for that packet was lost.
     /// </summary>
     public void DialNow()
     {
@@ -285,7 +285,7 @@ internal sealed class SendingChannel : IDisposable
     {
         HelloResponse response = Ask(wire, deadline) with { DialledAt = Place, IsGuess = isElsewhere };
         isThere = response.Self.From == target.Id;
-        HelloResponse outcome = context.Gate.Answered(peer.Target.Id, response);
+        HelloResponse outcome = context.Gate.OnResponse(peer.Target.Id, response);
         if (outcome.Verdict == HelloVerdict.Forming)
         {
             // It was reached, so earlier trouble is over. What it waits for is told by formation itself.

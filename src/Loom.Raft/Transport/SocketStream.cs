@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Loom.Raft.Platform;
 
 namespace Loom.Raft.Transport;
 
@@ -6,7 +7,7 @@ namespace Loom.Raft.Transport;
 /// A socket as a stream for SslStream, with a deadline for a whole handshake: a socket's own limit is for one receive,
 /// so one byte a second would keep a handshake alive. Synchronous only.
 /// </summary>
-internal sealed class SocketStream(Socket socket, Func<long> now) : Stream
+internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyStream
 {
     /// <summary>Monotonic ns; 0: the socket's own limits count.</summary>
     public long Deadline { get; set; }
@@ -17,16 +18,6 @@ internal sealed class SocketStream(Socket socket, Func<long> now) : Stream
     public override bool CanRead => true;
 
     public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override int Read(Span<byte> buffer)
     {
@@ -57,12 +48,6 @@ internal sealed class SocketStream(Socket socket, Func<long> now) : Stream
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
-    public override void Flush() { }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     private int Left()
     {

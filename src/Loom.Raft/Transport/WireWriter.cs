@@ -17,8 +17,6 @@ internal sealed class WireWriter(int capacity = 4096)
     /// <summary>The written bytes for patching: headers are filled in after their bodies.</summary>
     public Span<byte> Patch(int from) => buffer.AsSpan(from, Length - from);
 
-    public byte[] Buffer => buffer;
-
     public void Clear()
     {
         Length = 0;
@@ -44,6 +42,8 @@ internal sealed class WireWriter(int capacity = 4096)
 
     public void Bool(bool value) => Byte(value ? (byte)1 : (byte)0);
 
+    public void UInt16(int value) => BinaryPrimitives.WriteUInt16LittleEndian(Reserve(2), checked((ushort)value));
+
     public void UInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(4), value);
 
     public void Int64(long value) => BinaryPrimitives.WriteInt64LittleEndian(Reserve(8), value);
@@ -56,6 +56,13 @@ internal sealed class WireWriter(int capacity = 4096)
     public void Blob(ReadOnlySpan<byte> value)
     {
         UInt32((uint)value.Length);
+        Bytes(value);
+    }
+
+    /// <summary>With a length of two bytes.</summary>
+    public void ShortBlob(ReadOnlySpan<byte> value)
+    {
+        UInt16(value.Length);
         Bytes(value);
     }
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Loom.Server.Certificates;
 using Loom.Server.Errors;
 
@@ -27,9 +26,7 @@ internal static class CertsCommand
             "dev",
             "Make a CA and certificates for members in three datacenters and a client, for development"
         );
-        dev.Options.Add(directory);
-        dev.Options.Add(hosts);
-        dev.Options.Add(days);
+        dev.AddOptions(directory, hosts, days);
         dev.SetAction(parsed =>
         {
             string path = parsed.GetValue(directory)!;
@@ -74,8 +71,7 @@ internal static class CertsCommand
             context.Output.Flush();
             return ExitCode.Ok;
         });
-        Command command = new("certs", "Certificates to try TLS with");
-        command.Subcommands.Add(dev);
+        Command command = new("certs", "Certificates to try TLS with") { dev };
         return command;
     }
 
@@ -110,6 +106,5 @@ internal static class CertsCommand
         output.WriteLine($"etcdctl --endpoints {Url(0, 2379)} {client} put hello world");
     }
 
-    private static string Url(int member, int port) =>
-        string.Create(CultureInfo.InvariantCulture, $"https://127.0.0.1:{(member * 10_000) + port}");
+    private static string Url(int member, int port) => $"https://127.0.0.1:{(member * 10_000) + port}";
 }

@@ -16,4 +16,13 @@ internal sealed class CommandException(int exitCode, string problem, string? fix
 
     /// <summary>The endpoint did not connect or respond within <c>--timeout</c>.</summary>
     public bool IsTimeout { get; init; }
+
+    /// <summary>The command line is wrong.</summary>
+    public static CommandException Usage(string problem, string? fix) => new(Errors.ExitCode.Usage, problem, fix);
+
+    public static CommandException Failure(string problem, string? fix = null) =>
+        new(Errors.ExitCode.Failure, problem, fix);
+
+    public static CommandException Unreachable(string problem, string? fix) =>
+        new(Errors.ExitCode.Unreachable, problem, fix);
 }

@@ -16,68 +16,57 @@ internal sealed class CommandLineOptions
     private readonly CommandContext context;
     private readonly Option<string?> endpoints = new("--endpoints")
     {
-        Recursive = true,
         HelpName = "host:port,...",
         Description = "members to ask, in this order (LOOM_ENDPOINTS) [127.0.0.1:2379]",
     };
 
     private readonly Option<string?> named = new("--context")
     {
-        Recursive = true,
         HelpName = "name",
         Description = "the cluster, as loom context add saved it (LOOM_CONTEXT)",
     };
 
     private readonly Option<string?> output = new("--output", "-o")
     {
-        Recursive = true,
         HelpName = "json|jsonl|table|plain",
         Description = "table on a terminal, plain elsewhere",
     };
     private readonly Option<string> timeout = new("--timeout", "--command-timeout")
     {
-        Recursive = true,
         DefaultValueFactory = _ => "10s",
         Description = "how long a call may take",
     };
     private readonly Option<string?> cacert = new("--cacert")
     {
-        Recursive = true,
         HelpName = "file",
         Description = "CA of the members' certificates, PEM (LOOM_CACERT)",
     };
     private readonly Option<string?> cert = new("--cert")
     {
-        Recursive = true,
         HelpName = "file",
         Description = "certificate to show, PEM (LOOM_CERT)",
     };
     private readonly Option<string?> key = new("--key")
     {
-        Recursive = true,
         HelpName = "file",
         Description = "its private key, PEM (LOOM_KEY)",
     };
     private readonly Option<bool> skipVerify = new("--insecure-skip-tls-verify")
     {
-        Recursive = true,
         Description = "accept any certificate: encrypted, but a machine in between can read and change everything",
     };
     private readonly Option<string?> user = new("--user")
     {
-        Recursive = true,
         HelpName = "name[:password]",
         Description = "who calls, where the cluster asks (LOOM_USER); without a password it is asked for",
     };
     private readonly Option<string?> password = new("--password")
     {
-        Recursive = true,
         HelpName = "password",
         Description = "his password (LOOM_PASSWORD)",
     };
     private readonly Option<bool> quiet = new("--quiet", "-q")
     {
-        Recursive = true,
         Description = "no notes on standard error, only errors",
     };
 
@@ -89,17 +78,12 @@ internal sealed class CommandLineOptions
 
     public void AddTo(Command root)
     {
-        root.Options.Add(endpoints);
-        root.Options.Add(named);
-        root.Options.Add(output);
-        root.Options.Add(timeout);
-        root.Options.Add(cacert);
-        root.Options.Add(cert);
-        root.Options.Add(key);
-        root.Options.Add(skipVerify);
-        root.Options.Add(user);
-        root.Options.Add(password);
-        root.Options.Add(quiet);
+        Option[] all = [endpoints, named, output, timeout, cacert, cert, key, skipVerify, user, password, quiet];
+        foreach (Option option in all)
+        {
+            option.Recursive = true;
+            root.Add(option);
+        }
     }
 
     public void SetAction(Command command, Func<ParseResult, CommandSession, Task<int>> action) =>
@@ -120,6 +104,11 @@ internal sealed class CommandLineOptions
         {
             ErrorText.Write(context.Error, exception.Message, exception.Fix, exception.Code);
             return exception.ExitCode;
+        }
+        catch (ConfigurationException exception)
+        {
+            ErrorText.Write(context.Error, exception.Message, exception.Fix);
+            return ExitCode.Usage;
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -166,14 +155,14 @@ internal sealed class CommandLineOptions
     {
         if (OtherVariables.MisspeltForClients(context.Environment) is var (variable, near))
         {
-            throw new CommandException(ExitCode.Usage, $"unknown variable {variable}", $"did you mean {near}?");
+            throw CommandException.Usage($"unknown variable {variable}", $"did you mean {near}?");
         }
 
         string time = parsed.GetValue(timeout)!;
         TimeSpan limit =
             GoDuration.Parse(time) is { } duration && duration > TimeSpan.Zero
                 ? duration
-                : throw new CommandException(ExitCode.Usage, $"--timeout is '{time}'", "write a duration such as 5s");
+                : throw CommandException.Usage($"--timeout is '{time}'", "write a duration such as 5s");
         OutputMode mode = parsed.GetValue(output) switch
         {
             null => context.IsTerminal ? OutputMode.Table : OutputMode.Plain,
@@ -181,8 +170,7 @@ internal sealed class CommandLineOptions
             "jsonl" => OutputMode.JsonLines,
             "table" => OutputMode.Table,
             "plain" => OutputMode.Plain,
-            { } other => throw new CommandException(
-                ExitCode.Usage,
+            { } other => throw CommandException.Usage(
                 $"the output mode '{other}' does not exist",
                 "write -o json, jsonl, table or plain"
             ),

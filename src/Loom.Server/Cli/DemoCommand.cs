@@ -32,11 +32,7 @@ internal static class DemoCommand
             "demo",
             "Start three datacenters, run traffic, kill one, and audit that nothing was lost"
         );
-        foreach (Option option in (Option[])[seconds, wan, keep, json, basePort])
-        {
-            command.Options.Add(option);
-        }
-
+        command.AddOptions(seconds, wan, keep, json, basePort);
         command.SetAction(
             async (parsed, _) =>
             {
@@ -67,8 +63,7 @@ internal static class DemoCommand
     {
         if (!(options.Seconds is >= MinSeconds and <= 86_400))
         {
-            throw new CommandException(
-                ExitCode.Usage,
+            throw CommandException.Usage(
                 "--seconds is out of range: a datacenter could not die and come back",
                 "write --seconds 10 or more, up to 86400"
             );
@@ -76,8 +71,7 @@ internal static class DemoCommand
 
         if (options.BasePort is < 0 or > 65_535 - 12)
         {
-            throw new CommandException(
-                ExitCode.Usage,
+            throw CommandException.Usage(
                 "--base-port leaves no room for twelve ports",
                 "write a port from 1024 to 65523"
             );
@@ -100,8 +94,7 @@ internal static class DemoCommand
         ];
         return numbers.Length == 3 && !numbers.Contains(-1)
             ? numbers
-            : throw new CommandException(
-                ExitCode.Usage,
+            : throw CommandException.Usage(
                 $"--wan is '{text}'",
                 "write three round trips in ms, at most 1000, e.g. --wan 20,40,80"
             );

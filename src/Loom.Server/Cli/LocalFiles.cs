@@ -21,12 +21,11 @@ internal static class LocalFiles
         }
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
-            throw new CommandException(ExitCode.Failure, exception.Message, "check the path");
+            throw CommandException.Failure(exception.Message, "check the path");
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new CommandException(
-                ExitCode.Failure,
+            throw CommandException.Failure(
                 exception.Message,
                 "check that this user may read and write there, and that there is space"
             );

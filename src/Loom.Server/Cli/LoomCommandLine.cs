@@ -188,24 +188,18 @@ internal static class LoomCommandLine
     /// </summary>
     private static string? OptionAsArgument(ParseResult parsed)
     {
-        foreach (Token token in parsed.Tokens.TakeWhile(t => t.Type != TokenType.DoubleDash))
-        {
-            if (
-                token.Type == TokenType.Argument
-                && token.Value.Length > 2
-                && token.Value.StartsWith("--", StringComparison.Ordinal)
-                && parsed
-                    .CommandResult.Tokens.Concat(
-                        parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(a => a.Tokens)
-                    )
-                    .Contains(token)
+        CommandResult command = parsed.CommandResult;
+        Token[] arguments =
+        [
+            .. command.Tokens,
+            .. command.Children.OfType<ArgumentResult>().SelectMany(one => one.Tokens),
+        ];
+        return parsed
+            .Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
+            .FirstOrDefault(token =>
+                token is { Type: TokenType.Argument, Value: ['-', '-', _, ..] } && arguments.Contains(token)
             )
-            {
-                return token.Value;
-            }
-        }
-
-        return null;
+            ?.Value;
     }
 
     private static IEnumerable<string> Options(CommandResult? result)

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Loom.Server.Errors;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
@@ -10,15 +9,14 @@ internal static class OptionValues
     /// <summary>Null: it is not given.</summary>
     public static long? Positive(ParseResult parsed, Option<long?> option) =>
         parsed.GetValue(option) is <= 0 and long wrong
-            ? throw new CommandException(ExitCode.Usage, $"{option.Name} is {wrong}", "write a number from 1 on")
+            ? throw CommandException.Usage($"{option.Name} is {wrong}", "write a number from 1 on")
             : parsed.GetValue(option);
 
     /// <summary>Null: it is not given.</summary>
     public static TimeSpan? Duration(ParseResult parsed, Option<string?> option) =>
         parsed.GetValue(option) is { } text
             ? GoDuration.Parse(text)
-                ?? throw new CommandException(
-                    ExitCode.Usage,
+                ?? throw CommandException.Usage(
                     $"{option.Name} is '{text}'",
                     "write a duration such as 30s or 5m, of at most 596h"
                 )
@@ -29,8 +27,7 @@ internal static class OptionValues
         GoDuration.Parse(text.All(char.IsAsciiDigit) ? text + "s" : text, longest: 9e12) is { TotalSeconds: >= 1 } time
         && time.Ticks % TimeSpan.TicksPerSecond == 0
             ? (long)time.TotalSeconds
-            : throw new CommandException(
-                ExitCode.Usage,
+            : throw CommandException.Usage(
                 $"{name} is '{text}'",
                 "write whole seconds from 1 to 9000000000, such as 60 or 5m"
             );

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
 using Google.Protobuf;
@@ -22,11 +21,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(8);
     private readonly string site = balancer.Datacenter;
     private readonly LoomJobs jobs = new(balancer.ReadAsync, DemoWorker.Queue);
-    private long written;
     private long nextId;
-
-    /// <summary>Transactions acknowledged to this application.</summary>
-    public long Written => Interlocked.Read(ref written);
 
     /// <summary>While set, the application asks for nothing.</summary>
     public bool Paused { get; set; }
@@ -90,13 +85,13 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     /// <summary>A cluster, its three tasks and their jobs appear together or not at all.</summary>
     private Task CreateClusterAsync(Random random, CancellationToken token)
     {
-        string id = string.Create(CultureInfo.InvariantCulture, $"{site}-{Interlocked.Increment(ref nextId):D6}");
+        string id = $"{site}-{Interlocked.Increment(ref nextId):D6}";
         TransactionBuilder create = new TransactionBuilder()
             .When(Conditions.Missing("clusters/" + id))
             .Put(Bytes("clusters/" + id).Memory, DemoDocuments.Cluster(id, "tenant1", "user" + random.Next(5), random));
         for (int t = 1; t <= 3; t++)
         {
-            string task = string.Create(CultureInfo.InvariantCulture, $"{id}-{t}");
+            string task = $"{id}-{t}";
             create.Put(Bytes("tasks/" + task).Memory, DemoDocuments.Task(task, id, "QUEUED", "", 0));
             jobs.Enqueue(create, Bytes(id).Memory, new JobOptions { Key = task });
         }
@@ -107,7 +102,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     /// <summary>The session of a user is state too, so every datacenter can serve that user.</summary>
     private Task VisitAsync(Random random, CancellationToken token)
     {
-        string user = string.Create(CultureInfo.InvariantCulture, $"{site}-user{random.Next(200)}");
+        string user = $"{site}-user{random.Next(200)}";
         return TransactAsync(
             new TransactionBuilder().Put(Bytes("sessions/" + user).Memory, DemoDocuments.Session(user, random)).Build(),
             token
@@ -156,7 +151,6 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
             if (response.Succeeded)
             {
                 ledger.Acknowledge([.. Writes(transaction, response.Header.Revision)]);
-                Interlocked.Increment(ref written);
             }
         }
         catch (RpcException e)

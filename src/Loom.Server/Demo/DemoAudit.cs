@@ -26,7 +26,7 @@ internal sealed record AuditResult(
 /// <summary>
 /// Reads every acknowledged write back from every replica, at the revision that its response named, and compares the
 /// state hash of all replicas at one revision. Reads are local to each replica (serializable), after it has caught up:
-/// a quorum must not answer in its place.
+/// a quorum must not respond in its place.
 /// </summary>
 internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
 {
@@ -84,7 +84,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
                         + string.Join(
                             ", ",
                             cluster.Nodes.Zip(all, (n, s) =>
-                                $"{n.Name} at {s?.Revision.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "no answer"}"
+                                $"{n.Name} at {s?.Revision.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "no response"}"
                             )
                         )
                         + $", wanted {target}"
@@ -162,7 +162,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         }
         catch (RpcException e) when (e.StatusCode != StatusCode.Cancelled)
         {
-            findings.Add($"{node.Name} did not answer the audit: {e.Status.Detail}");
+            findings.Add($"{node.Name} did not respond to the audit: {e.Status.Detail}");
             return null;
         }
     }

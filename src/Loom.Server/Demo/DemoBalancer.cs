@@ -1,5 +1,4 @@
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
 using Loom.Store;
@@ -66,7 +65,7 @@ internal sealed class DemoBalancer
                 await Task.Delay(100, token);
                 if (DateTime.UtcNow > until)
                 {
-                    throw new DemoException($"no node answered a read for 30 s: {exception.Status.Detail}");
+                    throw new DemoException($"no node served a read for 30 s: {exception.Status.Detail}");
                 }
 
                 await CheckAsync(token);
@@ -87,31 +86,9 @@ internal sealed class DemoBalancer
         }
     }
 
-    private async Task<bool> IsReadyAsync(DemoNode node, CancellationToken token)
-    {
-        if (!node.IsRunning)
-        {
-            return false;
-        }
-
-        try
-        {
-            ClusterStatusResponse status = await cluster
-                .Endpoints.Of(node)
-                .Status.StatusAsync(
-                    new ClusterStatusRequest(),
-                    deadline: DateTime.UtcNow.AddMilliseconds(800),
-                    cancellationToken: token
-                );
-            return status.Failure.Length == 0
-                && status.Role != NodeRoleText.Of(NodeRole.Forming)
-                && status.AppliedIndex + 1000 >= status.CommitIndex
-                && status.Revision > 0
-                && !status.NoQuorum;
-        }
-        catch (RpcException)
-        {
-            return false;
-        }
-    }
+    private async Task<bool> IsReadyAsync(DemoNode node, CancellationToken token) =>
+        await cluster.StatusAsync(node, TimeSpan.FromMilliseconds(800), token)
+            is { Failure: "", Revision: > 0, NoQuorum: false } status
+        && status.Role != NodeRoleText.Of(NodeRole.Forming)
+        && status.AppliedIndex + 1000 >= status.CommitIndex;
 }

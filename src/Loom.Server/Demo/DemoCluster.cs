@@ -12,24 +12,15 @@ namespace Loom.Server.Demo;
 /// Six processes on loopback: datacenters east, west and south, one voter and one hot standby in each. Owns their ports
 /// and their directory.
 /// </summary>
-internal sealed class DemoCluster : IAsyncDisposable
+internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<int> wan, string directory)
+    : IAsyncDisposable
 {
     public static readonly IReadOnlyList<string> Datacenters = ["east", "west", "south"];
     private const int DefaultBasePort = 23790;
     private const string DirectoryPrefix = "loom-demo-";
-    private readonly IReadOnlyList<int> wan;
-    private readonly string directory;
-    private readonly DemoEndpoints endpoints;
+    private readonly DemoEndpoints endpoints = new DemoEndpoints(nodes);
 
-    private DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<int> wan, string directory)
-    {
-        Nodes = nodes;
-        this.wan = wan;
-        this.directory = directory;
-        endpoints = new DemoEndpoints(nodes);
-    }
-
-    public IReadOnlyList<DemoNode> Nodes { get; }
+    public IReadOnlyList<DemoNode> Nodes { get; } = nodes;
 
     public DemoEndpoints Endpoints => endpoints;
 
@@ -89,8 +80,11 @@ internal sealed class DemoCluster : IAsyncDisposable
 
     public bool IsUp(string datacenter) => In(datacenter).All(n => n.IsRunning);
 
-    /// <summary>What a node says of itself and its cluster, or null when it does not answer.</summary>
-    public async Task<ClusterStatusResponse?> StatusAsync(DemoNode node, CancellationToken token)
+    /// <summary>What a node says of itself and its cluster, or null when it does not respond.</summary>
+    public Task<ClusterStatusResponse?> StatusAsync(DemoNode node, CancellationToken token) =>
+        StatusAsync(node, TimeSpan.FromSeconds(1), token);
+
+    public async Task<ClusterStatusResponse?> StatusAsync(DemoNode node, TimeSpan timeout, CancellationToken token)
     {
         if (!node.IsRunning)
         {
@@ -103,7 +97,7 @@ internal sealed class DemoCluster : IAsyncDisposable
                 .Of(node)
                 .Status.StatusAsync(
                     new ClusterStatusRequest(),
-                    deadline: DateTime.UtcNow.AddSeconds(1),
+                    deadline: DateTime.UtcNow + timeout,
                     cancellationToken: token
                 );
         }
@@ -191,10 +185,7 @@ internal sealed class DemoCluster : IAsyncDisposable
             Datacenters
                 .Where(d => d != datacenter)
                 .Select(d =>
-                    string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"{d}={(roundTrips.TryGetValue($"{datacenter}-{d}", out int ms) ? ms : roundTrips[$"{d}-{datacenter}"])}"
-                    )
+                    $"{d}={(roundTrips.TryGetValue($"{datacenter}-{d}", out int ms) ? ms : roundTrips[$"{d}-{datacenter}"])}"
                 )
         );
     }

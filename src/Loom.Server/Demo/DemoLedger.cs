@@ -21,7 +21,7 @@ internal sealed class DemoLedger
     private long unknown;
     private long localReads;
 
-    /// <summary>Acknowledged transactions: one per answer, however many keys it wrote.</summary>
+    /// <summary>Acknowledged transactions: one per response, however many keys it wrote.</summary>
     public long Acknowledged { get; private set; }
 
     public long Unknown => Interlocked.Read(ref unknown);
@@ -67,7 +67,7 @@ internal sealed class DemoLedger
     }
 
     /// <summary>
-    /// Counts the time since the last acknowledgement too: a cluster that never answers again must not look good.
+    /// Counts the time since the last acknowledgement too: a cluster that never responds again must not look good.
     /// </summary>
     public void CloseLastPause()
     {

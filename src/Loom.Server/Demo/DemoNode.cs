@@ -29,9 +29,9 @@ internal sealed class DemoNode(
 
     public bool IsStandby => standby;
 
-    public string Endpoint => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{clientPort}");
+    public string Endpoint => $"http://127.0.0.1:{clientPort}";
 
-    public string PeerUrl => string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{peerPort}");
+    public string PeerUrl => $"http://127.0.0.1:{peerPort}";
 
     /// <summary>How this member is written in --initial-cluster.</summary>
     public string ClusterEntry => $"{name}@{datacenter}{(standby ? "/standby" : "")}={PeerUrl}";
@@ -152,7 +152,10 @@ internal sealed class DemoNode(
     {
         string self = Environment.ProcessPath ?? "dotnet";
         bool host = Path.GetFileNameWithoutExtension(self) == "dotnet";
-        ProcessStartInfo info = new(self)
+        ProcessStartInfo info = new(
+            self,
+            host ? [Path.Combine(AppContext.BaseDirectory, "loom.dll"), .. arguments] : arguments
+        )
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -160,16 +163,6 @@ internal sealed class DemoNode(
         };
         // Killed as they are, they would leave the runtime's diagnostic sockets behind in /tmp.
         info.Environment["DOTNET_EnableDiagnostics"] = "0";
-        if (host)
-        {
-            info.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, "loom.dll"));
-        }
-
-        foreach (string argument in arguments)
-        {
-            info.ArgumentList.Add(argument);
-        }
-
         return info;
     }
 

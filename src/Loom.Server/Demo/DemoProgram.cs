@@ -92,10 +92,7 @@ internal static class DemoProgram
     {
         (AuditResult audit, JobAuditResult jobs) = (result.Audit, result.Jobs);
         narration.WriteLine(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"jobs: {jobs.Finished} finished, {jobs.Unfinished} unfinished, {jobs.TakenOver} taken over, {jobs.RefusedWrites} writes of old workers refused, {jobs.WrongResults} steps missing or done twice"
-            )
+            $"jobs: {jobs.Finished} finished, {jobs.Unfinished} unfinished, {jobs.TakenOver} taken over, {jobs.RefusedWrites} writes of old workers refused, {jobs.WrongResults} steps missing or done twice"
         );
         narration.WriteLine(
             string.Create(

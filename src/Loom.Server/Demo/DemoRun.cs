@@ -158,7 +158,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         Pause(false);
         foreach (string datacenter in DemoCluster.Datacenters)
         {
-            cluster.StartDatacenter(datacenter); // Whatever a key killed must answer the audit too.
+            cluster.StartDatacenter(datacenter); // Whatever a key killed must respond to the audit too.
         }
 
         await traffic.CancelAsync();
@@ -258,7 +258,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 /// <summary>How the demo ended.</summary>
 /// <param name="Acknowledged">Transactions acknowledged to the applications.</param>
 /// <param name="Unknown">Transactions whose response did not say what happened.</param>
-/// <param name="LocalReads">Reads answered by local replicas.</param>
+/// <param name="LocalReads">Reads served by local replicas.</param>
 /// <param name="LongestPauseMilliseconds">Longest time without an acknowledged write, over all applications.</param>
 /// <param name="Killed">The datacenter that the script killed; null: it was quit before.</param>
 /// <param name="Audit">What the audit found.</param>

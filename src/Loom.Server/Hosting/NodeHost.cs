@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
 using Loom.AspNetCore.Etcd;
 using Loom.Raft;
@@ -283,7 +282,7 @@ internal sealed class NodeHost
 
     /// <summary>
     /// The line says what may be lost. A new leader has not heard all voters yet, nor have they heard each other: those
-    /// that live answer at once, the others are named.
+    /// that live respond at once, the others are named.
     /// </summary>
     private static async Task HearVotersAsync(ILoomReplica store, CancellationToken stop)
     {
@@ -344,7 +343,7 @@ internal sealed class NodeHost
         Task ended = server.StopAsync(drained);
         await ended.WaitAsync(drained).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // Calls that still wait are answered by the store that closes, while the web server aborts their connections,
+        // Calls that still wait are settled by the store that closes, while the web server aborts their connections,
         // for which it takes a second of its own.
         await store.DisposeAsync();
         await ended;
@@ -363,10 +362,7 @@ internal sealed class NodeHost
         string cluster =
             members == 1
                 ? "a cluster of one member"
-                : string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{members} members in {datacenters} datacenter{(datacenters == 1 ? "" : "s")}"
-                );
+                : $"{members} members in {datacenters} datacenter{(datacenters == 1 ? "" : "s")}";
         return $"ready: {self?.Name} ({role} in {self?.Datacenter}) serves {string.Join(' ', addresses.Bound)}; {cluster}. {status.Placement}".TrimEnd();
     }
 

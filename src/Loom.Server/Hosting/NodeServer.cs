@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Loom.AspNetCore.Admin;
@@ -319,7 +318,7 @@ internal sealed class NodeServer : IAsyncDisposable
                 "write one of this machine's addresses, or 0.0.0.0, in --listen-client-urls"
             ),
             _ => new ConfigurationException(
-                string.Create(CultureInfo.InvariantCulture, $"cannot listen on {urls}: {exception.Message}"),
+                $"cannot listen on {urls}: {exception.Message}",
                 "correct --listen-client-urls"
             ),
         };

@@ -63,7 +63,7 @@ internal sealed class NodeTracing : IDisposable
 
     public void Dispose()
     {
-        // Dispose alone would wait five seconds for a collector that does not answer.
+        // Dispose alone would wait five seconds for a collector that does not respond.
         _ = provider.Shutdown(FlushMilliseconds);
         provider.Dispose();
     }

@@ -40,7 +40,7 @@ internal sealed class PasswordHashes(int cost)
     }
 
     /// <summary>
-    /// Whether the password is the one of the hash. Without a hash the answer is no, and takes as long: who asks does
+    /// Whether the password is the one of the hash. Without a hash the result is no, and takes as long: who asks does
     /// not learn which users there are.
     /// </summary>
     public ValueTask<bool> VerifyAsync(

@@ -103,7 +103,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
     /// <summary>Is told what each entry changed, and changes nothing itself. Null: this member keeps no audit feed.</summary>
     public AuditFeed? Audit { get; init; }
 
-    /// <inheritdoc/>
     public bool ObservesMembers => Audit is not null;
 
     /// <summary>Returns when the batch that the applier has in hand is published.</summary>
@@ -125,18 +124,15 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    /// <inheritdoc/>
     bool ILeaseKeys.MayUse(long lease, string user, PermissionRanges ranges) =>
         ReadLeases((leases, _) => leases.MayUse(lease, user, ranges));
 
-    /// <inheritdoc/>
     bool ILeaseKeys.MayReadKeys(long lease, PermissionRanges ranges) =>
         ReadLeases((leases, _) => leases.MayReadKeys(lease, ranges));
 
     /// <summary>Sums over the state (S5). The applier's thread, between two batches.</summary>
     public ContentSums Content => applied.Content;
 
-    /// <inheritdoc/>
     public StateCheckpoint? Open(StateOrigin origin)
     {
         Audit?.Open(origin.ClusterId);
@@ -191,7 +187,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    /// <inheritdoc/>
     public void ObserveMembers(long index, long clusterTime, Configuration members)
     {
         lock (writer)
@@ -220,10 +215,8 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         return Records.TryReserve(bytes, largest, out obstacle);
     }
 
-    /// <inheritdoc/>
     public string Describe(ReadOnlySpan<byte> payload) => CommandWriter.Describe(payload);
 
-    /// <inheritdoc/>
     public bool BeginCheckpoint(StatePosition at, Action<Exception?> completed)
     {
         lock (writer)
@@ -241,7 +234,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         }
     }
 
-    /// <inheritdoc/>
     public bool WantsCheckpoint => Records.WantsCheckpoint;
 
     public IStateSnapshot CaptureSnapshot(StatePosition at)
@@ -299,7 +291,6 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
         collected.DeleteReplaced();
     }
 
-    /// <inheritdoc/>
     public void Condemn()
     {
         Current.Condemn();

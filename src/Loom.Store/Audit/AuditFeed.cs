@@ -112,7 +112,7 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
         }
     }
 
-    /// <summary>Shows readers what was added. Called before the applier publishes it, and so before its caller is answered.</summary>
+    /// <summary>Shows readers what was added. Called before the applier publishes it, and so before its caller gets the result.</summary>
     public void Write() => Write(frames.HasRecord || loss is not null ? GapReason.WriteFailed : GapReason.None);
 
     /// <summary>On the thread that writes a checkpoint, before the checkpoint counts.</summary>

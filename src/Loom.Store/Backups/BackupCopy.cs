@@ -1,11 +1,12 @@
 using Loom.Raft;
+using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;
 
 /// <summary>Writes to a target what is read through it, so that one pass copies and verifies a backup.</summary>
-internal sealed class BackupCopy(Stream source, Stream target, CancellationToken cancellationToken) : OneWayStream
+internal sealed class BackupCopy(Stream source, Stream target, CancellationToken cancellationToken) : ForwardOnlyStream
 {
     private const string Name = "-";
 

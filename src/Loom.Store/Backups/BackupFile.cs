@@ -209,7 +209,7 @@ internal static class BackupFile
                     $"The backup is encrypted with the key {id}, and {keys.Source} has only these keys: {string.Join(", ", keys.Ids)}. Use the key file that was in use when the backup was made."
                 );
 
-    private static RaftException Refused(string message) => new(RaftErrorCode.CannotOpen, message);
+    private static RaftException Refused(string message) => RaftException.CannotOpen(message);
 
     private static byte[] ReadHead(Stream file)
     {

@@ -21,8 +21,7 @@ internal static class BackupRehearsal
             InstalledState state = Rebuild(path, keys, backup, cancellationToken);
             return state.Index.LiveKeys == backup.Header.LiveKeys && state.Content.Sums == backup.Header.Content
                 ? backup.Report
-                : throw new RaftException(
-                    RaftErrorCode.Corruption,
+                : throw RaftException.Corruption(
                     $"The test restore gave {state.Index.LiveKeys} keys and {state.Content.Sums}. The backup names {backup.Header.LiveKeys} keys and {backup.Header.Content}. Use another backup."
                 );
         }

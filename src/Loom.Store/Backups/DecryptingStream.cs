@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Platform;
 using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;
@@ -9,7 +10,7 @@ namespace Loom.Store.Backups;
 /// </summary>
 /// <param name="source">Stands behind the head. It is disposed of with this stream.</param>
 /// <param name="cipher">Of that head. It is disposed of with this stream.</param>
-internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : OneWayStream
+internal sealed class DecryptingStream(Stream source, SegmentCipher cipher) : ForwardOnlyStream
 {
     // One byte more than a segment: that byte shows whether another segment follows.
     private readonly byte[] segment = new byte[SegmentCipher.SegmentBytes + 1];

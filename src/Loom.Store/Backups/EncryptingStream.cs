@@ -1,10 +1,12 @@
+using Loom.Raft.Platform;
+
 namespace Loom.Store.Backups;
 
 /// <summary>
 /// Encrypts what is written to it, and holds one segment in memory. The target gets ciphertext only, and stays the
 /// caller's. Without <see cref="Complete"/> the target holds a file that ends too early.
 /// </summary>
-internal sealed class EncryptingStream : OneWayStream
+internal sealed class EncryptingStream : ForwardOnlyStream
 {
     private readonly Stream target;
     private readonly SegmentCipher cipher;

@@ -80,8 +80,7 @@ internal sealed class SegmentCipher : IDisposable
 
         if (BinaryPrimitives.ReadUInt16LittleEndian(head[4..]) is not Format and var format)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The backup is encrypted in format {format}; this version of Loom knows {Format}. Use the version of Loom that made it, or a newer one."
             );
         }

@@ -3,9 +3,6 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Loom.Raft.Tls;
 using Microsoft.Extensions.Logging;
-// Loom.AspNetCore compiles this file, too, and has the namespace already.
-#pragma warning disable IDE0005
-#pragma warning restore IDE0005
 
 namespace Loom.Store.Diagnostics;
 
@@ -36,20 +33,19 @@ internal sealed class CertificateMonitor : IDisposable
     public CertificateMonitor(
         string port,
         Func<IReadOnlyList<CertificateReport>> inUse,
-        MeterOptions meter,
+        Meter meter,
         ILogger log,
         TimeProvider time
     )
     {
-        (this.inUse, this.log, this.time) = (inUse, log, time);
-        this.meter = new Meter(meter);
-        _ = this.meter.CreateObservableGauge(
+        (this.inUse, this.meter, this.log, this.time) = (inUse, meter, log, time);
+        _ = meter.CreateObservableGauge(
             $"loom.{port}_certificate.expiry_timestamp",
             () => Measure(certificate => certificate.NotAfter),
             "s",
             $"Unix time at which a certificate that the {port} port shows or trusts expires."
         );
-        _ = this.meter.CreateObservableGauge(
+        _ = meter.CreateObservableGauge(
             $"loom.{port}_certificate.start_timestamp",
             () => Measure(certificate => certificate.NotBefore),
             "s",

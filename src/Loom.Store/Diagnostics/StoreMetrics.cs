@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Loom.Raft;
+using Loom.Raft.Diagnostics;
 
 namespace Loom.Store.Diagnostics;
 
@@ -11,36 +12,11 @@ namespace Loom.Store.Diagnostics;
 internal sealed class StoreMetrics : IDisposable
 {
     public const string MeterName = "Loom.Store";
-    public const string MemberTag = "loom.member";
-    public const string DirectoryTag = "loom.directory";
 
     /// <summary>One activity for each write, if there is a listener: <c>loom.write</c>.</summary>
     public static readonly ActivitySource Activities = new(MeterName);
 
-    private static readonly InstrumentAdvice<double> Buckets = new()
-    {
-        HistogramBucketBoundaries =
-        [
-            0.00025,
-            0.0005,
-            0.001,
-            0.002,
-            0.004,
-            0.008,
-            0.016,
-            0.032,
-            0.064,
-            0.128,
-            0.256,
-            0.512,
-            1.024,
-            2.048,
-            4.096,
-            8.192,
-        ],
-    };
-
-    private readonly Meter meter;
+    private readonly MemberMeter meter;
     private readonly Histogram<double> write;
     private readonly Counter<long> failed;
 
@@ -48,12 +24,10 @@ internal sealed class StoreMetrics : IDisposable
     /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
     public StoreMetrics(string member, string directory)
     {
-        meter = new Meter(MeterOf(member, directory));
-        write = meter.CreateHistogram(
+        meter = MeterOf(member, directory);
+        write = meter.Duration(
             "loom.store.write.duration",
-            "s",
-            "Time from the proposal of a write until it was applied here.",
-            advice: Buckets
+            "Time from the proposal of a write until it was applied here."
         );
         failed = meter.CreateCounter<long>(
             "loom.store.writes.failed",
@@ -62,8 +36,7 @@ internal sealed class StoreMetrics : IDisposable
     }
 
     /// <summary>For each meter of a member's store: the tags tell it from other stores in the process.</summary>
-    public static MeterOptions MeterOf(string member, string directory) =>
-        new(MeterName) { Tags = [new(MemberTag, member), new(DirectoryTag, Path.GetFullPath(directory))] };
+    public static MemberMeter MeterOf(string member, string directory) => new(MeterName, member, directory);
 
     /// <summary>The same writes, for the dashboard.</summary>
     public WriteTimes Times { get; } = new();
@@ -88,47 +61,29 @@ internal sealed class StoreMetrics : IDisposable
     /// <summary>Adds what is read from the status.</summary>
     public void Observe(Func<LoomStatus> status)
     {
-        _ = meter.CreateObservableGauge(
-            "loom.store.revision",
-            () => status().Revision.Number,
-            description: "Current revision of this replica."
-        );
-        _ = meter.CreateObservableGauge(
+        meter.Gauge("loom.store.revision", () => status().Revision.Number, "Current revision of this replica.");
+        meter.Gauge(
             "loom.store.compact_revision",
             () => status().CompactRevision.Number,
-            description: "Compacted revision; -1: none."
+            "Compacted revision; -1: none."
         );
-        _ = meter.CreateObservableGauge("loom.store.keys", () => status().Keys, description: "Live keys.");
-        _ = meter.CreateObservableGauge(
-            "loom.store.watches",
-            () => status().Watches,
-            description: "Watches that are open on this member."
-        );
-        _ = meter.CreateObservableGauge(
-            "loom.store.size",
-            () => status().SizeBytes,
-            "By",
-            "Bytes that the records hold on disk."
-        );
-        _ = meter.CreateObservableGauge(
+        meter.Gauge("loom.store.keys", () => status().Keys, "Live keys.");
+        meter.Gauge("loom.store.watches", () => status().Watches, "Watches that are open on this member.");
+        meter.Gauge("loom.store.size", () => status().SizeBytes, "Bytes that the records hold on disk.", "By");
+        meter.Gauge(
             "loom.store.size_in_use",
             () => status().SizeInUseBytes,
-            "By",
-            "Bytes of the state: keys, values, history."
+            "Bytes of the state: keys, values, history.",
+            "By"
         );
-        _ = meter.CreateObservableGauge(
-            "loom.store.quota",
-            () => status().QuotaBytes,
-            "By",
-            "Most bytes of state; 0: no limit."
-        );
-        _ = meter.CreateObservableGauge(
+        meter.Gauge("loom.store.quota", () => status().QuotaBytes, "Most bytes of state; 0: no limit.", "By");
+        meter.Gauge(
             "loom.store.disk_free",
             () => status().DiskFreeBytes,
-            "By",
-            "Free bytes of the data directory's file system; -1: not known."
+            "Free bytes of the data directory's file system; -1: not known.",
+            "By"
         );
-        _ = meter.CreateObservableGauge(
+        meter.Gauges(
             "loom.store.alarms",
             () =>
                 status()
@@ -137,12 +92,12 @@ internal sealed class StoreMetrics : IDisposable
                         new KeyValuePair<string, object?>("kind", alarm.Kind.ToString().ToUpperInvariant()),
                         new("alarm_member", alarm.Member.Value)
                     )),
-            description: "1 for each active alarm."
+            "1 for each active alarm."
         );
-        _ = meter.CreateObservableGauge(
+        meter.Gauge(
             "loom.store.refuses_puts",
             () => status().SpaceRefusal is null ? 0 : 1,
-            description: "1: puts are refused here for want of disk."
+            "1: puts are refused here for want of disk."
         );
     }
 

@@ -4,7 +4,7 @@ using Loom.Raft;
 namespace Loom.Store.Events;
 
 /// <summary>
-/// Asks the other members for their events, and answers them. The request is a time, and the response a row of slots:
+/// Asks the other members for their events, and responds to their requests. The request is a time, and the response a row of slots:
 /// 512,000 bytes at most. A later version may add bytes behind the time.
 /// </summary>
 internal sealed class ClusterEvents : IDisposable
@@ -17,15 +17,15 @@ internal sealed class ClusterEvents : IDisposable
     private readonly EventJournal journal;
     private readonly IRaftNode node;
     private readonly LoomOptions options;
-    private readonly IDisposable answering;
+    private readonly IDisposable registration;
 
     public ClusterEvents(EventJournal journal, IRaftNode node, LoomOptions options)
     {
         (this.journal, this.node, this.options) = (journal, node, options);
-        answering = node.Rpc.Handle(Topic, (request, _) => new(Respond(request.Span)));
+        registration = node.Rpc.Handle(Topic, (request, _) => new(Respond(request.Span)));
     }
 
-    /// <summary>The events of this member and of those that answer, the oldest first.</summary>
+    /// <summary>The events of this member and of those that respond, the oldest first.</summary>
     public async Task<IReadOnlyList<LoomEvent>> GatherAsync(DateTimeOffset since, CancellationToken cancellationToken)
     {
         byte[] request = new byte[sizeof(long)];
@@ -54,7 +54,7 @@ internal sealed class ClusterEvents : IDisposable
         return [.. own.Concat(others).OrderBy(shown => shown.Time)];
     }
 
-    public void Dispose() => answering.Dispose();
+    public void Dispose() => registration.Dispose();
 
     private static LoomEvent Show(KeptEvent kept, string member, string datacenter) =>
         new()

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Loom.Store.Hosting;
@@ -83,10 +82,7 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
         if (TryText(pair.Value) is not { } value)
         {
             return Error(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"the value of {key} ({pair.Value.Length} bytes, revision {pair.ModRevision}) is no UTF-8 text"
-                )
+                $"the value of {key} ({pair.Value.Length} bytes, revision {pair.ModRevision}) is no UTF-8 text"
             );
         }
 

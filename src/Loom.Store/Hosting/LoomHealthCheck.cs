@@ -1,4 +1,3 @@
-using System.Globalization;
 using Loom.Raft;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -113,10 +112,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request)
 
         long lag = Lag(status);
         return request == LoomHealthProbe.Ready && lag > ReadyLag
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"This replica is {lag} entries behind what it knows to be committed."
-            )
+            ? $"This replica is {lag} entries behind what it knows to be committed."
             : null;
     }
 

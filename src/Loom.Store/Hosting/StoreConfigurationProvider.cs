@@ -7,27 +7,19 @@ namespace Loom.Store.Hosting;
 /// Configuration from keys of the store: read from the local replica, followed by a watch. Its data is replaced whole
 /// with each change, so a reader never sees half of a transaction.
 /// </summary>
-internal sealed class StoreConfigurationProvider : ConfigurationProvider, IDisposable
+/// <param name="options">Whose keys.</param>
+/// <param name="store">Null: it comes later.</param>
+internal sealed class StoreConfigurationProvider(LoomConfigurationOptions options, ILoomReplica? store)
+    : ConfigurationProvider,
+        IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    private readonly LoomConfigurationOptions options;
-    private readonly ConfigurationPairs pairs;
-    private readonly KeyRange range;
+    private readonly ConfigurationPairs pairs = new ConfigurationPairs(options);
+    private readonly KeyRange range = KeyRange.Prefix(options.Prefix);
     private readonly Lock gate = new();
     private readonly CancellationTokenSource stop = new();
-    private ILoomReplica? store;
     private Task? following;
-
-    /// <param name="options">Whose keys.</param>
-    /// <param name="store">Null: it comes later.</param>
-    public StoreConfigurationProvider(LoomConfigurationOptions options, ILoomReplica? store)
-    {
-        this.options = options;
-        this.store = store;
-        pairs = new ConfigurationPairs(options);
-        range = KeyRange.Prefix(options.Prefix);
-    }
 
     /// <exception cref="LoomException">It cannot be read; the provider waits for the next call.</exception>
     public void Attach(ILoomReplica opened)

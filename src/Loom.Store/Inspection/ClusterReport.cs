@@ -14,7 +14,7 @@ internal sealed record ClusterReport
     /// <summary>A commit needs voters of two datacenters.</summary>
     public bool NeedsTwoDatacenters { get; set; }
 
-    /// <summary>Every member of the configuration, whether it answered or not.</summary>
+    /// <summary>Every member of the configuration, whether it responded or not.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; set; } = [];
 }
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using Loom.Raft;
@@ -16,13 +15,6 @@ namespace Loom.Store.Inspection;
 /// </summary>
 internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes times)
 {
-    private static readonly string Version = (
-        typeof(DashboardRpcHandlers)
-            .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
-            ?.InformationalVersion
-        ?? ""
-    ).Split('+')[0];
-
     private readonly long opened = Stopwatch.GetTimestamp();
 
     /// <summary>The handlers end with the node.</summary>
@@ -74,7 +66,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
     {
         LoomStatus status = replica.Status;
         RaftNodeStatus raft = status.Raft;
-        json.WriteString("version", Version);
+        json.WriteString("version", MemberInspector.Version.Split('+')[0]);
         json.WriteNumber("upSeconds", Math.Round(Stopwatch.GetElapsedTime(opened).TotalSeconds, 3));
         json.WriteNumber("cpuSeconds", Math.Round(Environment.CpuUsage.TotalTime.TotalSeconds, 3));
         json.WriteNumber("memory", Environment.WorkingSet);
@@ -122,7 +114,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
                 json.WriteNumber("rtt", Math.Round(peer.RttMilliseconds, 2));
             }
 
-            // Both numbers are of one moment. Those of two members' answers are a round trip apart.
+            // Both numbers are of one moment. Those of two members' responses are a round trip apart.
             if (raft.Role == NodeRole.Leader)
             {
                 json.WriteNumber("lag", Math.Max(0, raft.CommitIndex - peer.Match));

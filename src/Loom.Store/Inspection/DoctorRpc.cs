@@ -12,10 +12,10 @@ internal static class DoctorRpc
     /// <summary>Response: i64 ticks of the UTC clock, i64 applied index.</summary>
     public const string Probe = "loom.doctor.probe";
 
-    /// <summary>Response: <see cref="PortReport"/>. Only members with a client port answer.</summary>
+    /// <summary>Response: <see cref="PortReport"/>. Only members with a client port respond.</summary>
     public const string Port = "loom.doctor.port";
 
-    /// <summary>Response: Prometheus' text. Only members with a client port answer.</summary>
+    /// <summary>Response: Prometheus' text. Only members with a client port respond.</summary>
     public const string Metrics = "loom.doctor.metrics";
 
     public static readonly TimeSpan ShortestWait = TimeSpan.FromMilliseconds(100);

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using Loom.Raft.Diagnostics;
 
 namespace Loom.Store.Inspection;
 
@@ -21,7 +22,7 @@ internal sealed class FlushTimes : IDisposable
     /// <param name="directory">The member's data directory, by which its meter is found.</param>
     public FlushTimes(string directory)
     {
-        KeyValuePair<string, object?> own = new("loom.directory", Path.GetFullPath(directory));
+        KeyValuePair<string, object?> own = new(MemberMeter.DirectoryTag, Path.GetFullPath(directory));
         listener.InstrumentPublished = (instrument, listening) =>
         {
             if (instrument.Name == "loom.log.flush.duration" && instrument.Meter.Tags?.Contains(own) == true)

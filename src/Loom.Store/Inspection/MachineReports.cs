@@ -55,7 +55,7 @@ internal sealed record LinkReport
     /// <summary>Why this member cannot connect to the other one.</summary>
     public string? Problem { get; set; }
 
-    /// <summary>The other member answered a probe just now.</summary>
+    /// <summary>The other member responded to a probe just now.</summary>
     public bool HasAnswered { get; set; }
 
     /// <summary>The time of the probe ran out.</summary>

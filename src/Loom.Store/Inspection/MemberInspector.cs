@@ -7,7 +7,7 @@ using Loom.Store.Diagnostics;
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// Answers the doctor's requests for this member, until it is disposed of. It only measures: <c>loom doctor</c> evaluates.
+/// Serves the doctor's requests for this member, until it is disposed of. It only measures: <c>loom doctor</c> evaluates.
 /// It needs no leader, and changes nothing.
 /// </summary>
 internal sealed class MemberInspector : IDisposable
@@ -47,7 +47,7 @@ internal sealed class MemberInspector : IDisposable
         ];
     }
 
-    private static string Version =>
+    public static string Version { get; } =
         typeof(MemberInspector)
             .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
             ?.InformationalVersion

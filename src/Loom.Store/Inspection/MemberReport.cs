@@ -18,7 +18,7 @@ internal sealed record MemberReport
 
     public StatusReport Status { get; set; } = new();
 
-    /// <summary>Null: the file system did not answer; <see cref="DiskProblem"/> says why.</summary>
+    /// <summary>Null: the file system did not respond; <see cref="DiskProblem"/> says why.</summary>
     public DiskReport? Disk { get; set; }
 
     public string? DiskProblem { get; set; }

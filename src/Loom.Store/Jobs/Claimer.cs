@@ -45,7 +45,7 @@ internal sealed class Claimer(WorkerParts worker)
         catch (LoomException exception) when (exception.Outcome == Raft.WriteOutcome.Unknown)
         {
             // J3: the claim may stand, and no handler would ever end it.
-            await lease.LoseAsync("a claim got no answer").ConfigureAwait(false);
+            await lease.LoseAsync("a claim got no response").ConfigureAwait(false);
             throw;
         }
     }

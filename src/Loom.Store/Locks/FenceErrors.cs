@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Loom.Store.Locks;
@@ -8,35 +7,26 @@ internal static class FenceErrors
 {
     public static FenceLostException FenceLost(FencingToken token) =>
         new(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The lock or election was lost: the lease of {token} ended, or its key was deleted. Another client may hold it now. Outcome of this write: not applied. Stop this work and acquire again."
-            ),
+            $"The lock or election was lost: the lease of {token} ended, or its key was deleted. Another client may hold it now. Outcome of this write: not applied. Stop this work and acquire again.",
             token
         );
 
     public static FenceLostException OtherEpoch(FencingToken token, long epoch) =>
         new(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"the claim {token} is of epoch {token.Epoch}, and the state was taken up again from a backup since (epoch {epoch}). Outcome of this write: not applied. Stop this work; acquire again."
-            ),
+            $"the claim {token} is of epoch {token.Epoch}, and the state was taken up again from a backup since (epoch {epoch}). Outcome of this write: not applied. Stop this work; acquire again.",
             token
         );
 
     public static OutcomeUnknownException BranchUnknown(FencingToken token) =>
         new(
             LoomErrorCode.DeadlineExceeded,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"a retry met its first application, whose answer is gone, and the claim {token} has ended since: whether its failure branch ran is not known. Outcome of this write: unknown. Read the keys to learn what happened; acquire again."
-            )
+            $"a retry met its first application, whose result is gone, and the claim {token} has ended since: whether its failure branch ran is not known. Outcome of this write: unknown. Read the keys to learn what happened; acquire again."
         );
 
     public static OutcomeUnknownException BranchUnread(FencingToken token, Exception cause) =>
         new(
             LoomErrorCode.DeadlineExceeded,
-            $"The answer of this transaction was lost, and the claim {token} could not be read. Its failure branch may have run. Outcome of this write: unknown. Read the keys to learn what happened.",
+            $"The result of this transaction was lost, and the claim {token} could not be read. Its failure branch may have run. Outcome of this write: unknown. Read the keys to learn what happened.",
             cause
         );
 

@@ -25,6 +25,5 @@ internal sealed record LockEntry(
         && Key.Span.SequenceEqual(other.Key.Span)
         && Value.Span.SequenceEqual(other.Value.Span);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => (CreateRevision, Lease, Revision).GetHashCode();
 }

@@ -42,7 +42,7 @@ internal sealed record SpaceOrders(IReadOnlyList<AlarmCommand> Alarms, MemberId 
 /// voter can. It takes the alarm back when there is space again.
 /// A low disk of some members stops nothing while the others can commit. When they cannot, every member refuses puts
 /// before they are proposed. What is kept free until then is the reserve for deletes, compactions and alarms.
-/// Each member answers for its own alarms; the leader takes away those of members that are gone. An alarm that a call
+/// Each member is responsible for its own alarms; the leader takes away those of members that are gone. An alarm that a call
 /// raised stays until a call disarms it.
 /// </summary>
 /// <param name="quotaBytes">Most bytes of state; 0: no quota.</param>

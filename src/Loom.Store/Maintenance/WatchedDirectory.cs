@@ -30,7 +30,7 @@ internal static class WatchedDirectory
     }
 
     /// <summary>
-    /// The kernel lists what is watched by device and inode. On btrfs the devices differ, and the answer is false.
+    /// The kernel lists what is watched by device and inode. On btrfs the devices differ, and the result is false.
     /// </summary>
     internal static unsafe bool IsWatched(string directory)
     {

@@ -16,7 +16,7 @@ internal static class AuthErrorTable
         new(
             LoomErrorCode.AuthenticationFailed,
             "authentication failed",
-            "The user does not exist, or the password is wrong. The answer does not say which.",
+            "The user does not exist, or the password is wrong. The response does not say which.",
             "Check both. Root can set another password: etcdctl --user root user passwd NAME."
         ),
         new(

@@ -4,7 +4,7 @@ namespace Loom.Store;
 /// <param name="Range">The keys.</param>
 public sealed record DeleteOperation(KeyRange Range) : Operation
 {
-    /// <summary>Answer with the previous pairs.</summary>
+    /// <summary>Return the previous pairs.</summary>
     public bool PreviousValues { get; init; }
 
     /// <summary>

@@ -1,6 +1,6 @@
 namespace Loom.Store;
 
-/// <summary>Answer to a delete.</summary>
+/// <summary>Result of a delete.</summary>
 public sealed record DeleteResult : OperationResult
 {
     /// <summary>Revision inside the transaction after this operation.</summary>

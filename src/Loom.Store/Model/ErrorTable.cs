@@ -48,7 +48,7 @@ internal static class ErrorTable
             LoomErrorCode.NoQuorum,
             "no quorum",
             "This member has no contact with a leader that has a majority of the voters. Writes and linearizable reads wait for one. The other members may be working.",
-            "Ask all members with: loom status. Use one that has a quorum, or start those that have stopped. Until then a member that has data answers local reads: loom get KEY --consistency s (in the library: ReadConsistency.Local). If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md."
+            "Ask all members with: loom status. Use one that has a quorum, or start those that have stopped. Until then a member that has data serves local reads: loom get KEY --consistency s (in the library: ReadConsistency.Local). If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md."
         ),
         new(
             LoomErrorCode.Overloaded,
@@ -84,7 +84,7 @@ internal static class ErrorTable
             LoomErrorCode.FutureRevision,
             "future revision",
             "The revision has not been written yet.",
-            "Use a revision that an answer named, or none."
+            "Use a revision that a response named, or none."
         ),
         new(
             LoomErrorCode.LeaseNotFound,
@@ -162,7 +162,7 @@ internal static class ErrorTable
             LoomErrorCode.StateAwaited,
             "no data yet",
             "This member has no data yet. It is waiting for its cluster to form, or copying data from another member.",
-            "Ask another member until then; loom status shows which ones answer."
+            "Ask another member until then; loom status shows which ones respond."
         ),
         new(
             LoomErrorCode.TooMuchWork,
@@ -172,8 +172,8 @@ internal static class ErrorTable
         ),
         new(
             LoomErrorCode.ResponseTooLarge,
-            "answer too large",
-            "An answer takes more memory than the caller allows (RangeQuery.MaxBytes, Transaction.MaxBytes). Nothing was read.",
+            "response too large",
+            "A response takes more memory than the caller allows (RangeQuery.MaxBytes, Transaction.MaxBytes). Nothing was read.",
             "Read in pages, with a limit, or allow more."
         ),
         new(
@@ -210,13 +210,13 @@ internal static class ErrorTable
             LoomErrorCode.NewEpoch,
             "new epoch",
             "The cluster was restored from a backup. Revisions from before the restore mean nothing now.",
-            "Read the keys again, then watch from the revision after that of the answer."
+            "Read the keys again, then watch from the revision after that of the response."
         ),
         new(
             LoomErrorCode.WatchLost,
             "watch lost",
             "The data of this member differed from that of the majority, so its watches may have delivered wrong events.",
-            "Read the keys again on another member, then watch there from the revision after that of the answer."
+            "Read the keys again on another member, then watch there from the revision after that of the response."
         ),
         .. AuthErrorTable.All,
         new(

@@ -1,6 +1,6 @@
 namespace Loom.Store;
 
-/// <summary>Answer to a hash.</summary>
+/// <summary>Result of a hash.</summary>
 public sealed record HashResult
 {
     /// <summary>crc32c as etcd computes it.</summary>

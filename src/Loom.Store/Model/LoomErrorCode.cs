@@ -91,7 +91,7 @@ public enum LoomErrorCode
     TargetExists = 1025,
 
     /// <summary>
-    /// This member has no data yet: its cluster has not formed, or it copies data from another member. It answers no
+    /// This member has no data yet: its cluster has not formed, or it copies data from another member. It serves no
     /// read until then.
     /// </summary>
     StateAwaited = 1026,

@@ -51,11 +51,7 @@ internal static class NodeErrors
             !isWrite ? ""
             : unknown ? " Outcome of this write: unknown."
             : " Outcome of this write: not applied.";
-        string message = string.Create(
-                CultureInfo.InvariantCulture,
-                $"{exception.Message.TrimEnd('.')}.{outcome} {Fix(code, isWrite)}"
-            )
-            .TrimEnd();
+        string message = $"{exception.Message.TrimEnd('.')}.{outcome} {Fix(code, isWrite)}".TrimEnd();
         return unknown
             ? new OutcomeUnknownException(code, message, exception)
             : new LoomException(code, message, WriteOutcome.NotApplied, exception);
@@ -64,10 +60,7 @@ internal static class NodeErrors
     public static LoomException TooLarge(int bytes, int limit) =>
         new(
             LoomErrorCode.RequestTooLarge,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
-            )
+            $"The request has {bytes} bytes, and at most {limit} are accepted. Outcome of this write: not applied. {Fix(LoomErrorCode.RequestTooLarge)}"
         );
 
     /// <param name="names">The members that hold the request up.</param>
@@ -102,7 +95,7 @@ internal static class NodeErrors
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"the answer takes about {bytes:N0} bytes of memory, and the caller allows {limit:N0}. {Fix(LoomErrorCode.ResponseTooLarge)}"
+                $"the response takes about {bytes:N0} bytes of memory, and the caller allows {limit:N0}. {Fix(LoomErrorCode.ResponseTooLarge)}"
             ),
             bytes
         );
@@ -110,64 +103,43 @@ internal static class NodeErrors
     public static LoomException TooManyWaiters(int limit) =>
         new(
             LoomErrorCode.Overloaded,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{limit} reads are already waiting for a revision on this member. Try again after a moment, or ask another member."
-            )
+            $"{limit} reads are already waiting for a revision on this member. Try again after a moment, or ask another member."
         );
 
     public static LoomException TooManyHashes(int limit) =>
         new(
             LoomErrorCode.Overloaded,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{limit} calls are already waiting for a hash of the history on this member. Try again after a moment."
-            )
+            $"{limit} calls are already waiting for a hash of the history on this member. Try again after a moment."
         );
 
     public static LoomException TooManyRenewals(int limit) =>
         new(
             LoomErrorCode.Overloaded,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{limit} leases are already waiting for their renewal on this member. Nothing was applied. Try again after a moment, or ask another member."
-            )
+            $"{limit} leases are already waiting for their renewal on this member. Nothing was applied. Try again after a moment, or ask another member."
         );
 
     public static LoomException TooManyPasswords(int limit) =>
         new(
             LoomErrorCode.Overloaded,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"Too many logins at once: {limit} are already waiting on this member. Nothing was applied. Try again after a moment. Clients should keep their token instead of logging in for every call."
-            )
+            $"Too many logins at once: {limit} are already waiting on this member. Nothing was applied. Try again after a moment. Clients should keep their token instead of logging in for every call."
         );
 
     public static LoomException LongPassword(int limit) =>
         new(
             LoomErrorCode.InvalidRequest,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The password is longer than {limit} bytes. Nothing was applied. Choose a shorter one."
-            )
+            $"The password is longer than {limit} bytes. Nothing was applied. Choose a shorter one."
         );
 
     public static LoomException QuotaReached(long bytes, long cost, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes)."
-            )
+            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes)."
         );
 
     public static LoomException NoRoomForJobs(long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
-            )
+            $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
         );
 
     public static LoomException NoDisk(string why) =>
@@ -191,7 +163,7 @@ internal static class NodeErrors
             exception.Code == RaftErrorCode.CannotOpen ? LoomErrorCode.CannotOpen : LoomErrorCode.Corruption;
         return new LoomException(
             code,
-            string.Create(CultureInfo.InvariantCulture, $"{path}: {exception.Message} Nothing was changed."),
+            $"{path}: {exception.Message} Nothing was changed.",
             WriteOutcome.NotApplied,
             exception
         );

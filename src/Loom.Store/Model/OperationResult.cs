@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Store;
 
-/// <summary>Answer of one operation.</summary>
+/// <summary>Result of one operation.</summary>
 [JsonDerivedType(typeof(PutResult), "put")]
 [JsonDerivedType(typeof(DeleteResult), "delete")]
 [JsonDerivedType(typeof(RangeResult), "range")]

@@ -10,7 +10,7 @@ public sealed record PutOperation(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte>
     /// <summary>Lease to attach; 0: none (and detach).</summary>
     public long Lease { get; init; }
 
-    /// <summary>Answer with the previous pair.</summary>
+    /// <summary>Return the previous pair.</summary>
     public bool PreviousValue { get; init; }
 
     /// <summary>Keep the current value; the key must exist.</summary>

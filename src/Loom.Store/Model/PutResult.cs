@@ -1,6 +1,6 @@
 namespace Loom.Store;
 
-/// <summary>Answer to a put.</summary>
+/// <summary>Result of a put.</summary>
 public sealed record PutResult : OperationResult
 {
     /// <summary>Revision inside the transaction after this operation.</summary>

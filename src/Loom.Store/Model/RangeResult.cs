@@ -1,6 +1,6 @@
 namespace Loom.Store;
 
-/// <summary>Answer to a range query, at one consistent revision.</summary>
+/// <summary>Result of a range query, at one consistent revision.</summary>
 public sealed record RangeResult : OperationResult
 {
     /// <summary>The store's current revision at the time of the read (also when an old one was read).</summary>

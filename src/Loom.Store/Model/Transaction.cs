@@ -13,7 +13,7 @@ public sealed record Transaction(
 )
 {
     /// <summary>
-    /// As <see cref="RangeQuery.MaxBytes"/>, for all that a transaction answers together. Of one that writes it is
+    /// As <see cref="RangeQuery.MaxBytes"/>, for all that a transaction returns together. Of one that writes it is
     /// estimated before it is proposed, with both branches: when it is refused, nothing was applied.
     /// </summary>
     public long MaxBytes { get; init; }

@@ -1,6 +1,6 @@
 namespace Loom.Store;
 
-/// <summary>Answer to a transaction.</summary>
+/// <summary>Result of a transaction.</summary>
 public sealed record TransactionResult : OperationResult
 {
     /// <summary>Revision after it; one more than before only if something changed.</summary>

@@ -28,13 +28,11 @@ internal sealed partial class KeyIndex : IKeyIndex
     private readonly KeyIndexReaders readers = new();
     private KeyRoot root = new(new KeyLeaf(0), 1, 0);
 
-    /// <inheritdoc/>
     public long LiveKeys => Volatile.Read(ref root).Top.Live;
 
     /// <summary>Bytes of the slabs, free blocks included; nodes (about 8 per key) are not.</summary>
     public long SlabBytes => entries.Bytes + keys.Bytes + histories.Bytes;
 
-    /// <inheritdoc/>
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out RecordKey at)
     {
         bool found = TryFindHead(key, revision, out KeyHead head);
@@ -42,7 +40,6 @@ internal sealed partial class KeyIndex : IKeyIndex
         return found;
     }
 
-    /// <inheritdoc/>
     public bool TryFindHead(ReadOnlySpan<byte> key, long revision, out KeyHead head)
     {
         if (revision == long.MaxValue)
@@ -61,7 +58,6 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
     }
 
-    /// <inheritdoc/>
     public void Visit<TVisitor>(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision, ref TVisitor visitor)
         where TVisitor : struct, IKeyVisitor
     {
@@ -82,7 +78,6 @@ internal sealed partial class KeyIndex : IKeyIndex
         }
     }
 
-    /// <inheritdoc/>
     public long Count(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, long revision)
     {
         if (!end.IsEmpty && end.SequenceCompareTo(start) <= 0)

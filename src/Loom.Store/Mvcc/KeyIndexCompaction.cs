@@ -9,7 +9,6 @@ internal sealed partial class KeyIndex
 
     private readonly List<ulong> examined = [];
 
-    /// <inheritdoc/>
     public bool Compact(long revision, ref byte[]? cursor, int budget, List<RecordKey> removed)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(budget, 1);

@@ -3,7 +3,6 @@ namespace Loom.Store.Mvcc;
 // The walk over versions: what a snapshot holds (S2), and what the record store may give up.
 internal sealed partial class KeyIndex
 {
-    /// <inheritdoc/>
     public void VisitVersions<TVisitor>(
         ReadOnlySpan<byte> start,
         RecordKey after,
@@ -24,7 +23,6 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <inheritdoc/>
     public bool Contains(ReadOnlySpan<byte> key, RecordKey at)
     {
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);

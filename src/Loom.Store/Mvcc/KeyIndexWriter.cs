@@ -25,7 +25,6 @@ internal sealed partial class KeyIndex
     private int pathPosition;
     private bool pathLeadsToKey;
 
-    /// <inheritdoc/>
     public bool TryGetNewest(ReadOnlySpan<byte> key, out KeyHead head)
     {
         if (!Descend(key))
@@ -39,7 +38,6 @@ internal sealed partial class KeyIndex
         return true;
     }
 
-    /// <inheritdoc/>
     public void Put(ReadOnlySpan<byte> key, RecordKey at, long create, long version, RecordMark mark = default)
     {
         Debug.Assert(
@@ -73,7 +71,6 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <inheritdoc/>
     public void Delete(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark = default)
     {
         Advance(at);
@@ -85,7 +82,6 @@ internal sealed partial class KeyIndex
         Change(new(at, isDeleted: true), 0, 0, mark);
     }
 
-    /// <inheritdoc/>
     public void Publish()
     {
         if (changed)

@@ -6,7 +6,7 @@ namespace Loom.Store.Mvcc;
 /// The published state at one revision, for readers on any thread. It costs nothing to make and holds nothing open, so
 /// compaction may overtake it. So the reader asks afterwards whether the compacted revision has passed the revision
 /// that was read. If it has, the reader discards the response (Reads/LocalReads does). Compaction publishes its revision
-/// before it trims, so a trimmed answer is always noticed.
+/// before it trims, so a trimmed result is always noticed.
 /// </summary>
 internal readonly struct ReadView(
     IKeyIndex index,

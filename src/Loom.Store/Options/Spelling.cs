@@ -3,20 +3,10 @@ namespace Loom.Store.Options;
 /// <summary>"Did you mean": the nearest of the known words, if one is near enough.</summary>
 internal static class Spelling
 {
-    public static string? Nearest(string word, IEnumerable<string> known)
-    {
-        (string? best, int distance) = (null, int.MaxValue);
-        foreach (string candidate in known)
-        {
-            int d = Distance(word, candidate);
-            if (d < distance)
-            {
-                (best, distance) = (candidate, d);
-            }
-        }
-
-        return distance <= Math.Max(word.Length > 4 ? 2 : 1, word.Length / 3) ? best : null;
-    }
+    public static string? Nearest(string word, IEnumerable<string> known) =>
+        known
+            .Where(one => Distance(word, one) <= Math.Max(word.Length > 4 ? 2 : 1, word.Length / 3))
+            .MinBy(one => Distance(word, one));
 
     /// <summary>Edits between two words; a swap of neighbours is one, and case does not count.</summary>
     private static int Distance(string a, string b)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Loom.Raft;
 using Loom.Store.Events;
 using Loom.Store.Model;
@@ -89,10 +88,7 @@ internal static class LoomDirectory
                 (
                     raft.RestoredFrom is null
                         ? ""
-                        : string.Create(
-                            CultureInfo.InvariantCulture,
-                            $"from the backup {raft.RestoredFrom}, up to entry {raft.RestoredIndex}; "
-                        )
+                        : $"from the backup {raft.RestoredFrom}, up to entry {raft.RestoredIndex}; "
                 )
                 + (
                     raft.Proposed.Count == 0
@@ -113,10 +109,8 @@ internal static class LoomDirectory
         );
         if (newest is not null)
         {
-            start = string.Create(
-                CultureInfo.InvariantCulture,
-                $"from the checkpoint at entry {newest.Index} and {log.LastIndex - newest.Index} entries of the log"
-            );
+            start =
+                $"from the checkpoint at entry {newest.Index} and {log.LastIndex - newest.Index} entries of the log";
             return LostTail(log, newest);
         }
 
@@ -126,14 +120,9 @@ internal static class LoomDirectory
             return null;
         }
 
-        string missing = string.Create(
-            CultureInfo.InvariantCulture,
-            $"no checkpoint can be used, and the log begins after entry {log.BaseIndex}"
-        );
-        start = string.Create(
-            CultureInfo.InvariantCulture,
-            $"without a state: {missing}; it keeps its id and its log, votes, answers no read, and takes the state of another member that holds entry {log.BaseIndex} (what is left of its own is kept in records/given-up until then)"
-        );
+        string missing = $"no checkpoint can be used, and the log begins after entry {log.BaseIndex}";
+        start =
+            $"without a state: {missing}; it keeps its id and its log, votes, serves no read, and takes the state of another member that holds entry {log.BaseIndex} (what is left of its own is kept in records/given-up until then)";
         return log.Configuration.Members.Count > 1
             ? null
             : $"{missing}, and in a cluster of one there is no member to take a state from: restore a backup";
@@ -144,18 +133,12 @@ internal static class LoomDirectory
     {
         if (newest.Index > log.LastIndex)
         {
-            return string.Create(
-                CultureInfo.InvariantCulture,
-                $"the log has lost its tail: it ends at entry {log.LastIndex}, and the checkpoint is at entry {newest.Index}"
-            );
+            return $"the log has lost its tail: it ends at entry {log.LastIndex}, and the checkpoint is at entry {newest.Index}";
         }
 
         long term = log.TermAt(newest.Index);
         return newest.Index == 0 || term == newest.Term
             ? null
-            : string.Create(
-                CultureInfo.InvariantCulture,
-                $"entry {newest.Index} is of term {term} in the log and of term {newest.Term} in the checkpoint"
-            );
+            : $"entry {newest.Index} is of term {term} in the log and of term {newest.Term} in the checkpoint";
     }
 }

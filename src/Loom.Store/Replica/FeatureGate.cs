@@ -100,10 +100,7 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
 
     private static string Describe(byte[] payload) =>
         CommandWriter.KindOf(payload) == CommandKind.LargeTransaction
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"transactions of more than {CommandLimits.DefaultOperations} operations"
-            )
+            ? $"transactions of more than {CommandLimits.DefaultOperations} operations"
         : payload.Length > CommandLevel.FirstPayloadBytes
             ? string.Create(
                 CultureInfo.InvariantCulture,

@@ -244,7 +244,7 @@ internal sealed class LeaseRenewals(
             {
                 throw new OutcomeUnknownException(
                     LoomErrorCode.DeadlineExceeded,
-                    "the leases were renewed as far as they exist, but the way to the leader broke again and again, and the answer is lost. Renew them again."
+                    "the leases were renewed as far as they exist, but the way to the leader broke again and again, and the response is lost. Renew them again."
                 );
             }
         }

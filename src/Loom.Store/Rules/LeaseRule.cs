@@ -114,7 +114,7 @@ internal static class LeaseRule
     }
 }
 
-/// <summary>Answer to a renewal.</summary>
+/// <summary>Result of a renewal.</summary>
 /// <param name="Revision">The current revision: renewals add none.</param>
 /// <param name="Seconds">Per lease asked for the time that it has now, in seconds; 0: there is no such lease;
 /// <see cref="Denied"/>.</param>

@@ -3,13 +3,13 @@ using Loom.Store.Mvcc;
 
 namespace Loom.Store.Rules;
 
-/// <summary>A key that a query may answer with.</summary>
+/// <summary>A key that a query may return.</summary>
 /// <param name="Head">What is known of its version.</param>
 /// <param name="Key">The key itself, where the response needs no more; else null.</param>
 internal readonly record struct ChosenKey(KeyHead Head, byte[]? Key);
 
 /// <summary>
-/// Reads the pairs of a range a page at a time (<see cref="ResponsePage"/>), so that what is read and not answered is
+/// Reads the pairs of a range a page at a time (<see cref="ResponsePage"/>), so that what is read and not returned is
 /// never more than a page.
 /// Keys without values come from the index, unless a lease or a number stands in the record alone.
 /// </summary>

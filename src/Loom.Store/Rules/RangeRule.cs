@@ -3,7 +3,7 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// A range query as late etcd 3.5 answers it, its quirks included: the count ignores limit and filters; a sort order or
+/// A range query as late etcd 3.5 serves it, its quirks included: the count ignores limit and filters; a sort order or
 /// any filter fetches everything before the cut;
 /// a sort target without an order sorts ascending, but only what the limit let through in key order.
 /// </summary>
@@ -134,7 +134,7 @@ internal static class RangeRule
         }
     }
 
-    // etcd's sort is unstable: any order of equals is right. Ours ends ties by key, so that every replica answers
+    // etcd's sort is unstable: any order of equals is right. Ours ends ties by key, so that every replica returns
     // alike.
     private static IEnumerable<ChosenKey> Sort(SortTarget target, SortOrder order, List<ChosenKey> chosen)
     {

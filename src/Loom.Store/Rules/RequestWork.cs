@@ -6,7 +6,7 @@ namespace Loom.Store.Rules;
 
 /// <summary>
 /// What applying a command costs beyond its own length, while all writes of the cluster wait for it: keys that are
-/// looked at, and bytes of records that are read or answered.
+/// looked at, and bytes of records that are read or returned.
 /// It is counted against the published state before the command is proposed, in the index alone where that knows. Apply
 /// refuses nothing for it: an entry must have the same outcome at every replay.
 /// </summary>

@@ -4,9 +4,9 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// Keys of a response, in its order, whose records are read together. What is read and not answered (values of "keys
+/// Keys of a response, in its order, whose records are read together. What is read and not returned (values of "keys
 /// only") is never more than a page.
-/// It keeps of each key only what is needed to read it: most answers are a few small pairs, and what is gathered for
+/// It keeps of each key only what is needed to read it: most responses are a few small pairs, and what is gathered for
 /// them costs as much as reading them.
 /// </summary>
 /// <param name="isKeysOnly">The response is without values.</param>

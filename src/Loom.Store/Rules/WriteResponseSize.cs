@@ -4,7 +4,7 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Rules;
 
 /// <summary>
-/// What a write will answer with, about: previous pairs and ranges, of both branches, by the sizes that the index knows
+/// What a write will return, about: previous pairs and ranges, of both branches, by the sizes that the index knows
 /// (<see cref="RangeWeight"/>). No record is read.
 /// </summary>
 internal static class WriteResponseSize

@@ -77,8 +77,7 @@ internal static class BackupArchive
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
         if (format != Format)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"The backup has format {format}; this version of Loom knows {Format}. Use the version of Loom that made it, or a newer one."
             );
         }
@@ -99,5 +98,5 @@ internal static class BackupArchive
     }
 
     public static RaftException Damaged(long offset, string what) =>
-        new(RaftErrorCode.Corruption, $"The backup is damaged at offset {offset}: {what}. Use another backup.");
+        RaftException.Corruption($"The backup is damaged at offset {offset}: {what}. Use another backup.");
 }

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Snapshots;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 
@@ -57,7 +58,7 @@ internal sealed class BackupInspection : IStateSink
             Term = reader.Description.At.Term,
             ClusterId = reader.Description.ClusterId,
             Source = reader.Description.Source,
-            Configuration = reader.Description.Configuration,
+            Configuration = reader.Description.Configuration.Configuration,
         };
 
     void IStateSink.Take(in StateRecord record) { }
@@ -80,7 +81,7 @@ internal sealed class BackupInspection : IStateSink
 /// revision or later.</param>
 internal sealed record InspectedBackup(
     LoomBackupReport Report,
-    RaftSnapshotDescription Description,
+    SnapshotManifest Description,
     StateHeader Header,
     byte[] Digest,
     ContentSums Newest

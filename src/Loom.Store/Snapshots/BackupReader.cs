@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Loom.Raft;
 using Loom.Raft.Platform;
+using Loom.Raft.Snapshots;
 using Loom.Store.State;
 
 namespace Loom.Store.Snapshots;
@@ -29,17 +30,17 @@ internal sealed class BackupReader : IDisposable
         this.source = source;
         Fill(head.AsSpan(0, BackupArchive.PreambleBytes));
         BackupArchive.ReadPreamble(head);
-        (BackupFrameKind kind, _, int length) = ReadHead(RaftSnapshotDescription.MaxManifestBytes);
+        (BackupFrameKind kind, _, int length) = ReadHead(SnapshotManifestCodec.MaxBytes);
         if (kind != BackupFrameKind.Manifest)
         {
             throw BackupArchive.Damaged(BackupArchive.PreambleBytes, "it does not say what it holds");
         }
 
-        Description = RaftSnapshotDescription.Decode(body.AsSpan(0, length));
+        Description = SnapshotManifestCodec.DecodeStored(body.AsSpan(0, length));
         Header = StateHeader.Decode(Description.Header.Span);
     }
 
-    public RaftSnapshotDescription Description { get; }
+    public SnapshotManifest Description { get; }
 
     public StateHeader Header { get; }
 

@@ -84,8 +84,7 @@ internal static class StateChunkCodec
         {
             throw format == Format
                 ? Damaged("its checksum does not match")
-                : new RaftException(
-                    RaftErrorCode.CannotOpen,
+                : RaftException.CannotOpen(
                     $"A chunk of a state has format {format}; this version of Loom knows {Format}. Nothing was changed. Let members of one version exchange states, or upgrade this one."
                 );
         }
@@ -142,8 +141,7 @@ internal static class StateChunkCodec
         ~Crc32C.Append(Crc32C.Append(Crc32C.Append(Crc32C.Start, end), bytes[..8]), bytes[12..]);
 
     internal static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
+        RaftException.Corruption(
             $"A chunk of a state is damaged: {what}. It was not taken. Ask for it again, or take the state from another member."
         );
 }

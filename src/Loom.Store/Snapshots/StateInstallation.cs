@@ -40,13 +40,10 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         intake = new StateIntake(header, this);
     }
 
-    /// <inheritdoc/>
     public StatePosition At { get; }
 
-    /// <inheritdoc/>
     public void Write(StateChunk chunk)
     {
-        ArgumentNullException.ThrowIfNull(chunk);
         if (completed is not null || failed || disposed)
         {
             throw new InvalidOperationException("a chunk came after the end of an installation");
@@ -73,7 +70,6 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
         }
     }
 
-    /// <inheritdoc/>
     public void Complete()
     {
         if (completed is not null)
@@ -108,7 +104,6 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
     /// <summary>The state that it replaced is closed.</summary>
     public void DeleteReplaced() => records.DeleteReplaced();
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         if (disposed)

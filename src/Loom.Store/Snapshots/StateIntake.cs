@@ -60,8 +60,7 @@ internal sealed class StateIntake(StateHeader header, IStateSink sink)
 #endif
         if (liveKeys != header.LiveKeys || sums != header.Content)
         {
-            throw new RaftException(
-                RaftErrorCode.Corruption,
+            throw RaftException.Corruption(
                 $"The state that was collected is not the one that its header names: {liveKeys} live keys and {sums}, expected {header.LiveKeys} and {header.Content}. Nothing was changed. Take the state from another member."
             );
         }

@@ -10,46 +10,36 @@ namespace Loom.Store.Snapshots;
 /// above its revision are passed over, and nothing at or below it goes as long as it is open, because compaction waits
 /// (<see cref="OpenCaptures"/>). Its reads wait for no reader of the applier's.
 /// </summary>
-internal sealed class StateSnapshot : IStateSnapshot
+internal sealed class StateSnapshot(
+    StatePosition at,
+    StateGeneration generation,
+    StateHeader header,
+    Action<StateSnapshot> close
+) : IStateSnapshot
 {
     // Records that are read from a disk together.
     private const int PageRecords = 256;
 
-    private readonly StateGeneration generation;
-    private readonly StateHeader header;
-    private readonly Action<StateSnapshot> close;
     private readonly List<RecordKey> page = new(PageRecords);
     private readonly List<StateRecord> taken = [];
     private readonly ReadOnlyMemory<byte>[] found = new ReadOnlyMemory<byte>[PageRecords];
     private string? ended;
     private byte[]? encoded;
 
-    public StateSnapshot(StatePosition at, StateGeneration generation, StateHeader header, Action<StateSnapshot> close)
-    {
-        At = at;
-        this.generation = generation;
-        this.header = header;
-        this.close = close;
-    }
-
-    /// <inheritdoc/>
-    public StatePosition At { get; }
+    public StatePosition At { get; } = at;
 
     /// <inheritdoc/>
     /// <remarks>Written down when it is asked for: the applier, which captures the state, does not wait for it.</remarks>
     public ReadOnlyMemory<byte> Header => encoded ??= header.Encode();
 
-    /// <inheritdoc/>
     public long EstimatedBytes => header.Content.Bytes + (header.Content.Records * StateChunkCodec.RecordOverheadBytes);
 
-    /// <inheritdoc/>
     public StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes)
     {
         ThrowIfEnded();
         if (!StateCursor.TryDecode(after, out StateCursor cursor))
         {
-            throw new RaftException(
-                RaftErrorCode.Corruption,
+            throw RaftException.Corruption(
                 "The place after which a state is to be read is not one that it gave. Begin it again."
             );
         }
@@ -73,7 +63,6 @@ internal sealed class StateSnapshot : IStateSnapshot
     /// <summary>Any thread: what it captured may go from now on.</summary>
     public void End(string why) => Volatile.Write(ref ended, why);
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         End("it was closed");
@@ -123,8 +112,7 @@ internal sealed class StateSnapshot : IStateSnapshot
     {
         if (generation.IsCondemned)
         {
-            throw new RaftException(
-                RaftErrorCode.Corruption,
+            throw RaftException.Corruption(
                 "This capture is of a state that differs from that of the majority. Take it from another member."
             );
         }

@@ -18,6 +18,7 @@ internal sealed class AlarmTable
     /// <summary>More members than a cluster has; a caller that makes up ids must not fill memory.</summary>
     public const int MaxAlarms = 1024;
 
+    private const string Part = "The table of alarms";
     private const byte Format = 1;
     private const int HeaderBytes = 3;
     private const int AlarmBytes = 10;
@@ -83,10 +84,7 @@ internal sealed class AlarmTable
 
         if (bytes[0] != Format)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The table of alarms has format {bytes[0]}; this version of Loom knows {Format}. Start the version of Loom that wrote it."
-            );
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format}");
         }
 
         int count = BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]);
@@ -106,10 +104,7 @@ internal sealed class AlarmTable
             );
             if (place[0] is < (byte)AlarmKind.NoSpace or > (byte)AlarmKind.LowDisk || (place[1] & ~Automatic) != 0)
             {
-                throw new RaftException(
-                    RaftErrorCode.CannotOpen,
-                    $"An alarm has kind {place[0]} and flags {place[1]}, which this version of Loom does not know. Start the version of Loom that wrote it."
-                );
+                throw StateErrors.Unknown($"An alarm has kind {place[0]} and flags {place[1]}");
             }
 
             if (i > 0 && Compare(alarms[i - 1], alarms[i].Kind, alarms[i].Member.Value) >= 0)
@@ -121,11 +116,7 @@ internal sealed class AlarmTable
         return new AlarmTable(alarms);
     }
 
-    private static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
-            $"The table of alarms is damaged ({what}). The checkpoint or snapshot that holds it cannot be used."
-        );
+    private static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 
     private bool Position(AlarmKind kind, ulong member, out int at)
     {

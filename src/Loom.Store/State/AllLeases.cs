@@ -17,6 +17,7 @@ namespace Loom.Store.State;
 /// </summary>
 internal sealed class AllLeases
 {
+    private const string Part = "The table of leases";
     private const byte Format = 1;
     private const byte FormatWithOwners = 2;
     private const int HeaderBytes = 5;
@@ -88,10 +89,7 @@ internal sealed class AllLeases
 
         if (bytes[0] is not (Format or FormatWithOwners))
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The table of leases has format {bytes[0]}; this version of Loom knows {Format} and {FormatWithOwners}. Start the version of Loom that wrote it."
-            );
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format} and {FormatWithOwners}");
         }
 
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(bytes[1..]);
@@ -127,9 +125,5 @@ internal sealed class AllLeases
         return new AllLeases(leases);
     }
 
-    internal static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
-            $"The table of leases is damaged ({what}). The checkpoint or snapshot that holds it cannot be used."
-        );
+    internal static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 }

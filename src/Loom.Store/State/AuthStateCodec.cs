@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using Loom.Raft;
+using Loom.Raft.Transport;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 
@@ -21,6 +22,7 @@ namespace Loom.Store.State;
 /// </summary>
 internal static class AuthStateCodec
 {
+    private const string Part = "The table of users and roles";
     private const byte Format = 1;
     private const byte Enabled = 1;
     private const byte HasPassword = 1;
@@ -54,43 +56,40 @@ internal static class AuthStateCodec
 
     public static byte[] Encode(AuthState state)
     {
-        byte[] bytes = new byte[state.EncodedBytes];
-        bytes[0] = Format;
-        bytes[1] = state.IsEnabled ? Enabled : (byte)0;
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(2), state.Revision);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(10), state.EnabledRevision);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(18), state.Users.Count);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(22), state.Roles.Count);
-        Writer writer = new(bytes.AsSpan(HeaderBytes));
+        WireWriter writer = new(state.EncodedBytes);
+        writer.Byte(Format);
+        writer.Byte(state.IsEnabled ? Enabled : (byte)0);
+        writer.Int64(state.Revision);
+        writer.Int64(state.EnabledRevision);
+        writer.UInt32((uint)state.Users.Count);
+        writer.UInt32((uint)state.Roles.Count);
         foreach (AuthUser user in state.Users)
         {
-            writer.Name(user.Name);
+            writer.ShortBlob(Encoding.UTF8.GetBytes(user.Name));
             writer.Byte(user.HasPassword ? HasPassword : (byte)0);
-            writer.Long(user.CredentialsRevision);
+            writer.Int64(user.CredentialsRevision);
             writer.Byte((byte)user.PasswordHash.Length);
             writer.Bytes(user.PasswordHash.Span);
-            writer.Count(user.Roles.Count);
+            writer.UInt16(user.Roles.Count);
             foreach (string role in user.Roles)
             {
-                writer.Name(role);
+                writer.ShortBlob(Encoding.UTF8.GetBytes(role));
             }
         }
 
         foreach (AuthRole role in state.Roles)
         {
-            writer.Name(role.Name);
-            writer.Count(role.Permissions.Count);
+            writer.ShortBlob(Encoding.UTF8.GetBytes(role.Name));
+            writer.UInt16(role.Permissions.Count);
             foreach (Permission permission in role.Permissions)
             {
                 writer.Byte((byte)permission.Kind);
-                writer.Count(permission.Range.Start.Length);
-                writer.Bytes(permission.Range.Start.Span);
-                writer.Count(permission.Range.End.Length);
-                writer.Bytes(permission.Range.End.Span);
+                writer.ShortBlob(permission.Range.Start.Span);
+                writer.ShortBlob(permission.Range.End.Span);
             }
         }
 
-        return bytes;
+        return writer.Written.ToArray();
     }
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
@@ -98,10 +97,7 @@ internal static class AuthStateCodec
     {
         if (!bytes.IsEmpty && bytes[0] != Format)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The table of users and roles has format {bytes[0]}; this version of Loom knows {Format}. Start the version of Loom that wrote it."
-            );
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format}");
         }
 
         if (bytes.Length is < HeaderBytes or > AuthLimits.MaxBytes)
@@ -111,10 +107,7 @@ internal static class AuthStateCodec
 
         if ((bytes[1] & ~Enabled) != 0)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The table of users and roles has flags {bytes[1]}, which this version of Loom does not know. Start the version of Loom that wrote it."
-            );
+            throw StateErrors.Unknown($"The table of users and roles has flags {bytes[1]}");
         }
 
         long revision = BinaryPrimitives.ReadInt64LittleEndian(bytes[2..]);
@@ -211,47 +204,7 @@ internal static class AuthStateCodec
 
     private static int NameBytes(string name) => 2 + Encoding.UTF8.GetByteCount(name);
 
-    private static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
-            $"The table of users and roles is damaged ({what}). The checkpoint or snapshot that holds it cannot be used."
-        );
-
-    private ref struct Writer(Span<byte> rest)
-    {
-        private Span<byte> rest = rest;
-
-        public void Byte(byte value)
-        {
-            rest[0] = value;
-            rest = rest[1..];
-        }
-
-        public void Long(long value)
-        {
-            BinaryPrimitives.WriteInt64LittleEndian(rest, value);
-            rest = rest[8..];
-        }
-
-        public void Count(int count)
-        {
-            BinaryPrimitives.WriteUInt16LittleEndian(rest, checked((ushort)count));
-            rest = rest[2..];
-        }
-
-        public void Bytes(ReadOnlySpan<byte> bytes)
-        {
-            bytes.CopyTo(rest);
-            rest = rest[bytes.Length..];
-        }
-
-        public void Name(string name)
-        {
-            int length = Encoding.UTF8.GetBytes(name, rest[2..]);
-            Count(length);
-            rest = rest[length..];
-        }
-    }
+    private static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 
     private ref struct Reader(ReadOnlySpan<byte> rest)
     {

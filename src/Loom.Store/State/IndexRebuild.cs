@@ -49,7 +49,6 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// <summary>The sums over what the index refers to (S5).</summary>
     public ContentLoader Content { get; } = new();
 
-    /// <inheritdoc/>
     public void Add(RecordKey at, ReadOnlySpan<byte> record)
     {
         if (at.Main > revision || at.Main < 1)
@@ -80,7 +79,6 @@ internal sealed class IndexRebuild : IRecordRebuild
         Note(header, new KeyChange(at, header.IsTombstone), RecordPieces.MarkOf(at, record));
     }
 
-    /// <inheritdoc/>
     public void Finish()
     {
         List<KeyVersion> versions = [];

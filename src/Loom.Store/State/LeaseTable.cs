@@ -97,12 +97,10 @@ internal sealed class LeaseTable : ILeaseKeys
             )
         );
 
-    /// <inheritdoc/>
     public bool MayUse(long lease, string user, PermissionRanges ranges) =>
         !leases.TryGetValue(lease, out KeptLease? found)
         || (found.Keys.Count > 0 ? ranges.MayWriteAll(found.Keys) : found.Owner is not { } owner || owner.Name == user);
 
-    /// <inheritdoc/>
     public bool MayReadKeys(long lease, PermissionRanges ranges) => ranges.MayReadAll(KeysOf(lease));
 
     /// <summary>The lease of a key, or 0.</summary>

@@ -32,6 +32,7 @@ internal sealed record MachineState(
     long Epoch = 0
 )
 {
+    private const string Part = "The store's state";
     private const byte Format = 4;
     private const byte FormatWithoutAuth = 3;
     private const byte FormatWithoutLeases = 2;
@@ -66,10 +67,7 @@ internal sealed record MachineState(
             !bytes.IsEmpty && bytes[0] is not (Format or FormatWithoutAuth or FormatWithoutLeases or FormatWithoutEpoch)
         )
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
-                $"The store's state has format {bytes[0]}; this version of Loom knows {FormatWithoutEpoch} to {Format}. Start the version of Loom that wrote it."
-            );
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{FormatWithoutEpoch} to {Format}");
         }
 
         byte format = bytes.IsEmpty ? Format : bytes[0];
@@ -94,40 +92,25 @@ internal sealed record MachineState(
         }
 
         ReadOnlySpan<byte> tables = bytes[header..];
+        MachineState state = Initial with { Revision = revision, CompactRevision = compacted, Epoch = epoch };
         if (format is FormatWithoutEpoch or FormatWithoutLeases)
         {
-            return new MachineState(
-                revision,
-                compacted,
-                AlarmTable.Decode(tables),
-                AllLeases.Empty,
-                AuthState.Initial,
-                epoch
-            );
+            return state with { Alarms = AlarmTable.Decode(tables) };
         }
 
         ReadOnlySpan<byte> alarms = Take(ref tables, BinaryPrimitives.ReadUInt32LittleEndian(bytes[25..]), "alarms");
         if (format == FormatWithoutAuth)
         {
-            return new MachineState(
-                revision,
-                compacted,
-                AlarmTable.Decode(alarms),
-                AllLeases.Decode(tables),
-                AuthState.Initial,
-                epoch
-            );
+            return state with { Alarms = AlarmTable.Decode(alarms), Leases = AllLeases.Decode(tables) };
         }
 
         ReadOnlySpan<byte> leases = Take(ref tables, BinaryPrimitives.ReadUInt32LittleEndian(bytes[29..]), "leases");
-        return new MachineState(
-            revision,
-            compacted,
-            AlarmTable.Decode(alarms),
-            AllLeases.Decode(leases),
-            AuthStateCodec.Decode(tables),
-            epoch
-        );
+        return state with
+        {
+            Alarms = AlarmTable.Decode(alarms),
+            Leases = AllLeases.Decode(leases),
+            Auth = AuthStateCodec.Decode(tables),
+        };
     }
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> tables, uint length, string what)
@@ -142,9 +125,5 @@ internal sealed record MachineState(
         return taken;
     }
 
-    private static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
-            $"The store's state is damaged ({what}). The checkpoint or snapshot that holds it cannot be used."
-        );
+    private static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 }

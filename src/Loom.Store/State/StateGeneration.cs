@@ -45,7 +45,7 @@ internal sealed class StateGeneration(IKeyIndex index, IRecordStore records, Mac
     /// What readers see now, at a revision that was not compacted when it was complete. A compaction that is published
     /// between the two reads may stand above the revision;
     /// such a view would refuse a read of the newest revision, and a reader that asks "was anything compacted since?"
-    /// would take its trimmed answer for whole. It is taken again:
+    /// would take its trimmed result for whole. It is taken again:
     /// the revision is published before a compaction of it, so the second try sees it.
     /// </summary>
     public ReadView View

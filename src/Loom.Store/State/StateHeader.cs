@@ -30,7 +30,7 @@ internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineSt
         BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(28), Content.Bytes);
         BinaryPrimitives.WriteUInt128LittleEndian(bytes.AsSpan(36), Content.Hash);
         state.CopyTo(bytes, FixedBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Checksum(bytes));
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.OfHeader(bytes));
         return bytes;
     }
 
@@ -43,12 +43,11 @@ internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineSt
         }
 
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Checksum(bytes))
+        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes))
         {
             throw format == Format
                 ? Damaged("its checksum does not match")
-                : new RaftException(
-                    RaftErrorCode.CannotOpen,
+                : RaftException.CannotOpen(
                     $"The header of a state has format {format}; this version of Loom knows {Format}. Nothing was changed. Let members of one version exchange states, or upgrade this one."
                 );
         }
@@ -65,12 +64,8 @@ internal sealed record StateHeader(long LiveKeys, ContentSums Content, MachineSt
         );
     }
 
-    private static uint Checksum(ReadOnlySpan<byte> bytes) =>
-        ~Crc32C.Append(Crc32C.Append(Crc32C.Start, bytes[..8]), bytes[12..]);
-
     private static RaftException Damaged(string what) =>
-        new(
-            RaftErrorCode.Corruption,
+        RaftException.Corruption(
             $"The header of a state is damaged: {what}. Nothing was changed. Take the state from another member."
         );
 }

@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads that the kernel can answer from its page cache, without waiting for a disk: then the caller reads by itself,
+/// Reads that the kernel can serve from its page cache, without waiting for a disk: then the caller reads by itself,
 /// which costs a tenth of asking another thread to.
 /// </summary>
 internal static class CachedRead

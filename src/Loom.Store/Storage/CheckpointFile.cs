@@ -72,7 +72,7 @@ internal sealed record CheckpointFile
         Put(ref rest, Log);
         Put(ref rest, section);
         Put(ref rest, state);
-        BinaryPrimitives.WriteUInt32LittleEndian(head[8..], Checksum(bytes));
+        BinaryPrimitives.WriteUInt32LittleEndian(head[8..], Crc32C.OfHeader(bytes));
         return bytes;
     }
 
@@ -88,7 +88,7 @@ internal sealed record CheckpointFile
         // Before the version: of a file that is damaged nothing can be believed.
         if (
             BinaryPrimitives.ReadInt32LittleEndian(bytes[12..]) != bytes.Length
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Checksum(bytes)
+            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]) != Crc32C.OfHeader(bytes)
         )
         {
             throw new CheckpointDamagedException(path, 8, "its checksum does not match");
@@ -97,8 +97,7 @@ internal sealed record CheckpointFile
         int version = BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]);
         if (version != Version)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"{path} is of format {version}, this version of Loom knows {Version}. Start the version that wrote it, or a newer one."
             );
         }
@@ -125,9 +124,6 @@ internal sealed record CheckpointFile
             Log = log,
         };
     }
-
-    private static uint Checksum(ReadOnlySpan<byte> bytes) =>
-        Crc32C.Continue(Crc32C.Continue(0, bytes[..8]), bytes[12..]);
 
     private static void Put(ref Span<byte> rest, ReadOnlySpan<byte> bytes)
     {

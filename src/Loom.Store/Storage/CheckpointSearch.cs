@@ -131,8 +131,7 @@ internal sealed class CheckpointSearch(CheckpointFiles files, StateOrigin whose,
     {
         if (file.ClusterId != whose.ClusterId || file.Member != whose.Member)
         {
-            throw new RaftException(
-                RaftErrorCode.CannotOpen,
+            throw RaftException.CannotOpen(
                 $"{files.PathOf(new CheckpointName(file.Index))} belongs to the member {file.Member} of cluster {file.ClusterId:x}, this is {whose.Member} of {whose.ClusterId:x}. Put the right directory in its place, or move this one away"
             );
         }

@@ -97,14 +97,12 @@ internal sealed class FasterRecordStore : IRecordStore
         WriterReads = new VerifiedReads(device.FileName, errors, readers, writerReader);
     }
 
-    /// <inheritdoc/>
     public IRecordReads WriterReads { get; }
 
     /// <inheritdoc/>
     /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>
     public long SizeBytes => store.Log.TailAddress - device.Files.FirstAddress;
 
-    /// <inheritdoc/>
     public bool WantsCheckpoint => reclaim is { WantsCheckpoint: true };
 
     /// <inheritdoc/>
@@ -222,22 +220,17 @@ internal sealed class FasterRecordStore : IRecordStore
         return device.Reserve.TryAllocate(store.Log.TailAddress + bytes + (pages * largest), out obstacle);
     }
 
-    /// <inheritdoc/>
     public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) =>
         writer.Append(key, record, appliedIndex);
 
-    /// <inheritdoc/>
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => reads.TryRead(key, out record);
 
-    /// <inheritdoc/>
     public bool TryRead(RecordKey key, byte[] buffer, out ReadOnlyMemory<byte> record) =>
         reads.TryRead(key, buffer, out record);
 
-    /// <inheritdoc/>
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results) =>
         reads.ReadMany(keys, results);
 
-    /// <inheritdoc/>
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed)
     {
         errors.ThrowIfAny();
@@ -266,10 +259,8 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>Waits until no checkpoint is under way. False: it takes longer.</summary>
     public bool AwaitCheckpoint(long untilTicks) => checkpoints is null || checkpoints.Await(untilTicks);
 
-    /// <inheritdoc/>
     public void Reclaim(IRecordOwner owner) => reclaim?.Consider(owner);
 
-    /// <inheritdoc/>
     public void Remove(RecordKey key)
     {
         // The index is the only authority on what is live; FASTER's own deletes are not used. The bytes go when their

@@ -24,51 +24,31 @@ namespace Loom.Store.Storage;
 /// FASTER's own commit is kept in memory (<see cref="FasterCommits"/>), and it deletes nothing
 /// (<see cref="RecordDevice.RemoveSegment"/>), so whatever fails here leaves the checkpoint before whole.
 /// </remarks>
-internal sealed class RecordCheckpoints
+/// <param name="store">Recovered, if it is to be.</param>
+/// <param name="device">Its log.</param>
+/// <param name="commits">What it commits to.</param>
+/// <param name="errors">The store's.</param>
+/// <param name="gate">Of its readers.</param>
+/// <param name="target">Where the checkpoint files go.</param>
+/// <param name="fenceMilliseconds">How long FASTER may take to begin one.</param>
+internal sealed class RecordCheckpoints(
+    FasterKV<StoredKey, SpanByte> store,
+    RecordDevice device,
+    FasterCommits commits,
+    RecordErrors errors,
+    ReaderGate gate,
+    CheckpointTarget target,
+    int fenceMilliseconds
+)
 {
     // The fence looks without a pause. A longer gap is one in which the whole process stood.
     private const int MostBetweenLooks = 100;
 
-    private readonly FasterKV<StoredKey, SpanByte> store;
-    private readonly RecordDevice device;
-    private readonly FasterCommits commits;
-    private readonly RecordErrors errors;
-    private readonly ReaderGate gate;
-    private readonly CheckpointTarget target;
-    private readonly int fenceMilliseconds;
-    private readonly RecordThreads thread;
-    private readonly RecordSession session;
+    private readonly RecordThreads thread = new("loom-records-checkpoint", 1, errors);
+    private readonly RecordSession session = store.For(new RecordFunctions()).NewSession<RecordFunctions>();
     private int underWay;
     private long durableEnd;
     private volatile bool closed;
-
-    /// <param name="store">Recovered, if it is to be.</param>
-    /// <param name="device">Its log.</param>
-    /// <param name="commits">What it commits to.</param>
-    /// <param name="errors">The store's.</param>
-    /// <param name="gate">Of its readers.</param>
-    /// <param name="target">Where the checkpoint files go.</param>
-    /// <param name="fenceMilliseconds">How long FASTER may take to begin one.</param>
-    public RecordCheckpoints(
-        FasterKV<StoredKey, SpanByte> store,
-        RecordDevice device,
-        FasterCommits commits,
-        RecordErrors errors,
-        ReaderGate gate,
-        CheckpointTarget target,
-        int fenceMilliseconds
-    )
-    {
-        this.fenceMilliseconds = fenceMilliseconds;
-        this.store = store;
-        this.device = device;
-        this.commits = commits;
-        this.errors = errors;
-        this.gate = gate;
-        this.target = target;
-        thread = new("loom-records-checkpoint", 1, errors);
-        session = store.For(new RecordFunctions()).NewSession<RecordFunctions>();
-    }
 
     /// <summary>From the applier's <see cref="Begin"/> until it has succeeded or failed.</summary>
     public bool IsUnderWay => Volatile.Read(ref underWay) != 0;

@@ -79,7 +79,6 @@ internal sealed class RecordDevice : StorageDeviceBase
     /// <summary>For tests: blocks in place of the disk.</summary>
     internal Action? BeforeRead { get; set; }
 
-    /// <inheritdoc/>
     public override void WriteAsync(
         IntPtr sourceAddress,
         int segmentId,
@@ -113,7 +112,6 @@ internal sealed class RecordDevice : StorageDeviceBase
             callback(0, numBytesToWrite, context);
         });
 
-    /// <inheritdoc/>
     public override void ReadAsync(
         int segmentId,
         ulong sourceAddress,
@@ -194,17 +192,14 @@ internal sealed class RecordDevice : StorageDeviceBase
     /// <summary>Deletes nothing: the checkpoint before may need the file (H15).</summary>
     public override void RemoveSegment(int segment) { }
 
-    /// <inheritdoc/>
     public override void RemoveSegmentAsync(int segment, AsyncCallback callback, IAsyncResult result)
     {
         RemoveSegment(segment);
         callback(result);
     }
 
-    /// <inheritdoc/>
     public override long GetFileSize(int segment) => segmentSize;
 
-    /// <inheritdoc/>
     public override void Dispose() => Stop(Environment.TickCount64);
 
     /// <summary>Finishes the writes that were asked for, and takes no more. False: one hangs in the disk.</summary>

@@ -43,7 +43,6 @@ internal sealed class RecordDirectory : IRecordDirectory
     /// <summary>The record files.</summary>
     internal RecordGenerations Generations { get; }
 
-    /// <inheritdoc/>
     public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
     {
         try
@@ -114,7 +113,6 @@ internal sealed class RecordDirectory : IRecordDirectory
         return OpenEmpty(keepsSpace: damage.Count == 0);
     }
 
-    /// <inheritdoc/>
     public IRecordInstallation BeginInstall()
     {
         // An installation that was complete but not put in force goes: no caller waits for it any more.
@@ -130,7 +128,6 @@ internal sealed class RecordDirectory : IRecordDirectory
         );
     }
 
-    /// <inheritdoc/>
     public void Condemn() => Files.Condemn();
 
     /// <summary>

@@ -23,7 +23,7 @@ internal sealed class RecordReader : IDisposable
     /// <summary>What is in flight together; FASTER keeps the buffers of it for good.</summary>
     private const int FlightBytes = 1 << 20;
 
-    // Watchdog of N3: nothing ends for this long = the disk does not answer, and the replica ends itself. In waits of a
+    // Watchdog of N3: nothing ends for this long = the disk does not respond, and the replica ends itself. In waits of a
     // second: time in which the process was stopped counts for one.
     private const int TimeoutSeconds = 10;
 

@@ -12,7 +12,6 @@ internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
 {
     private readonly CheckpointFiles files = new(path);
 
-    /// <inheritdoc/>
     public OpenedRecords Open(StateOrigin origin, Func<StoredState, IRecordRebuild> rebuild)
     {
         List<string> damage = [];
@@ -43,10 +42,8 @@ internal sealed class StoredRecordDirectory(string path) : IRecordDirectory
             );
     }
 
-    /// <inheritdoc/>
     public void Condemn() => throw OnlyRead();
 
-    /// <inheritdoc/>
     public IRecordInstallation BeginInstall() => throw OnlyRead();
 
     /// <summary>

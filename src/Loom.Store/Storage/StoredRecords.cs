@@ -32,7 +32,6 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         Array.Sort(keys, addresses);
     }
 
-    /// <inheritdoc/>
     public long SizeBytes => 0;
 
     /// <summary>A store that begins empty.</summary>
@@ -64,10 +63,8 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         return new StoredRecords(path, checkpoint.SegmentBytes, [.. keys], [.. addresses]);
     }
 
-    /// <inheritdoc/>
     public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) => appended[key] = record.ToArray();
 
-    /// <inheritdoc/>
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record)
     {
         if (appended.TryGetValue(key, out byte[]? late))
@@ -88,7 +85,6 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         return whole;
     }
 
-    /// <inheritdoc/>
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
     {
         for (int i = 0; i < keys.Length; i++)
@@ -97,10 +93,8 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         }
     }
 
-    /// <inheritdoc/>
     public void Remove(RecordKey key) => appended.Remove(key);
 
-    /// <inheritdoc/>
     public void Dispose() => CloseFiles();
 
     private byte[] Read(RecordKey key, long address)

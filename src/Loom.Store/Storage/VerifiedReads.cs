@@ -17,10 +17,8 @@ internal sealed class VerifiedReads(
     RecordReader? own = null
 ) : IRecordReads
 {
-    /// <inheritdoc/>
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => TryRead(key, null, out record);
 
-    /// <inheritdoc/>
     public bool TryRead(RecordKey key, byte[]? buffer, out ReadOnlyMemory<byte> record)
     {
         FoundRecord found;
@@ -41,7 +39,6 @@ internal sealed class VerifiedReads(
         return found.Found;
     }
 
-    /// <inheritdoc/>
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
     {
         Span<FoundRecord> found = new FoundRecord[Math.Min(keys.Length, RecordReader.Width)];

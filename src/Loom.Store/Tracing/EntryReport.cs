@@ -30,7 +30,7 @@ internal sealed record EntryReport(
                 : null
         );
 
-    /// <summary>A later answer knows more of what came late, and may have forgotten what came early.</summary>
+    /// <summary>A later response knows more of what came late, and may have forgotten what came early.</summary>
     public EntryReport With(EntryReport later) =>
         new(
             IsDurable || later.IsDurable,

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Tracing;
 
 /// <summary>
-/// Asks all members for their part in the observed writes, after the callers have their responses. It also answers that
+/// Asks all members for their part in the observed writes, after the callers have their responses. It also serves that
 /// request for this member. One request names many writes. There are five rounds a second at most, and none while no
 /// write waits.
 /// </summary>
@@ -37,7 +37,7 @@ internal sealed class EntryReportCollector : IDisposable
     private readonly CancellationTokenSource closing = new();
     private readonly RaftNode node;
     private readonly ILogger log;
-    private readonly IDisposable answering;
+    private readonly IDisposable registration;
     private int waiting;
     private bool hasWarned;
 
@@ -45,7 +45,7 @@ internal sealed class EntryReportCollector : IDisposable
     {
         this.node = node;
         this.log = log;
-        answering = node.Rpc.Handle(Topic, (request, _) => ValueTask.FromResult(Respond(request.Span)));
+        registration = node.Rpc.Handle(Topic, (request, _) => ValueTask.FromResult(Respond(request.Span)));
         _ = RunAsync(closing.Token);
     }
 
@@ -70,7 +70,7 @@ internal sealed class EntryReportCollector : IDisposable
     /// <summary>Waits for nothing. The writes that still wait are settled with what is known.</summary>
     public void Dispose()
     {
-        answering.Dispose();
+        registration.Dispose();
         _ = arrivals.Writer.TryComplete();
         closing.Cancel();
         closing.Dispose();
@@ -154,7 +154,7 @@ internal sealed class EntryReportCollector : IDisposable
         };
     }
 
-    /// <summary>Each member that answers has the write, and the leader has heard so, as far as it still listens.</summary>
+    /// <summary>Each member that responds has the write, and the leader has heard so, as far as it still listens.</summary>
     private bool IsComplete(ObservedWrite write)
     {
         MemberPart? leader = write.Parts.FirstOrDefault(part => part.Facts?.Acknowledged is not null);

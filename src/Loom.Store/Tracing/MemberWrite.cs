@@ -26,6 +26,6 @@ public sealed record MemberWrite(string Name, string Datacenter, MemberRole Role
     /// <summary>From the entry's arrival until it was flushed. That includes the wait for an earlier flush.</summary>
     public TimeSpan? Disk { get; init; }
 
-    /// <summary>Why this member's own figures are missing, as a sentence. Null: it answered.</summary>
+    /// <summary>Why this member's own figures are missing, as a sentence. Null: it responded.</summary>
     public string? Problem { get; init; }
 }

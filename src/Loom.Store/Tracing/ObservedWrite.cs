@@ -22,7 +22,7 @@ internal sealed class ObservedWrite
     /// <summary>The span of the write; default: it is not traced.</summary>
     public ActivityContext Span { get; init; }
 
-    /// <summary>One for each member. The collector replaces the list as answers come.</summary>
+    /// <summary>One for each member. The collector replaces the list as responses come.</summary>
     public IReadOnlyList<MemberPart> Parts
     {
         get => parts;
@@ -37,10 +37,10 @@ internal sealed class ObservedWrite
 
 /// <summary>What a member has said of a write.</summary>
 /// <param name="Member">Who was asked.</param>
-/// <param name="Facts">Null: it never answered.</param>
-/// <param name="Problem">Why it did not answer the last request; null: it did.</param>
+/// <param name="Facts">Null: it never responded.</param>
+/// <param name="Problem">Why it did not respond to the last request; null: it did.</param>
 internal sealed record MemberPart(Member Member, EntryReport? Facts, string? Problem)
 {
-    /// <summary>How many requests in a row it did not answer.</summary>
+    /// <summary>How many requests in a row it did not respond to.</summary>
     public int Misses { get; init; }
 }

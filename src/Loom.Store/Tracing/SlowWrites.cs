@@ -2,7 +2,7 @@ namespace Loom.Store;
 
 /// <summary>The response of <see cref="ILoomDiagnostics.SlowestWritesAsync"/>.</summary>
 /// <param name="Writes">The slowest first.</param>
-/// <param name="Problems">A sentence for each member that did not answer. Its writes are missing.</param>
+/// <param name="Problems">A sentence for each member that did not respond. Its writes are missing.</param>
 public sealed record SlowWrites(IReadOnlyList<WriteReport> Writes, IReadOnlyList<string> Problems)
 {
     /// <summary>The most writes that one call returns.</summary>

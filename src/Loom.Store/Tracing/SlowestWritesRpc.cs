@@ -4,7 +4,7 @@ using Loom.Raft.Platform;
 
 namespace Loom.Store.Tracing;
 
-/// <summary>Asks all members for their slowest writes, and answers that request for this member.</summary>
+/// <summary>Asks all members for their slowest writes, and serves that request for this member.</summary>
 internal sealed class SlowestWritesRpc : IDisposable
 {
     private const string Topic = "loom.writes.slowest";
@@ -16,13 +16,13 @@ internal sealed class SlowestWritesRpc : IDisposable
 
     private readonly MemberRpc rpc;
     private readonly SlowList slow;
-    private readonly IDisposable answering;
+    private readonly IDisposable registration;
 
     public SlowestWritesRpc(MemberRpc rpc, SlowList slow)
     {
         this.rpc = rpc;
         this.slow = slow;
-        answering = rpc.Handle(Topic, RespondAsync);
+        registration = rpc.Handle(Topic, RespondAsync);
     }
 
     public async Task<SlowWrites> GatherAsync(
@@ -55,7 +55,7 @@ internal sealed class SlowestWritesRpc : IDisposable
         return new SlowWrites([.. writes.OrderByDescending(write => write.Duration).Take(count)], problems);
     }
 
-    public void Dispose() => answering.Dispose();
+    public void Dispose() => registration.Dispose();
 
     private async ValueTask<byte[]> RespondAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {

@@ -39,7 +39,7 @@ internal sealed partial class TraceJson : JsonSerializerContext
             // Told below: one member's response must not cost those of the others.
         }
 
-        return (null, $"{response.Member.Name} gave an answer that this version cannot read.");
+        return (null, $"{response.Member.Name} gave a response that this version cannot read.");
     }
 }
 

@@ -21,7 +21,7 @@ public sealed class WriteRecorder : IDisposable
 
     /// <summary>
     /// The reports of the writes that have ended so far, in that order, failed writes too. It waits until each member has
-    /// the write on its disk or does not answer. It waits about five seconds at most, and works after
+    /// the write on its disk or does not respond. It waits about five seconds at most, and works after
     /// <see cref="Dispose"/> too.
     /// </summary>
     /// <param name="cancellationToken">Stops the waiting.</param>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Raft.Diagnostics;
 using Loom.Store.Diagnostics;
 
 namespace Loom.Store.Tracing;
@@ -13,7 +14,7 @@ internal static class WriteSpans
 
     /// <summary>What is known while the span of the write is still open.</summary>
     public static void Tag(Activity span, ObservedWrite write) =>
-        span.SetTag(StoreMetrics.MemberTag, write.Known.Member)
+        span.SetTag(MemberMeter.MemberTag, write.Known.Member)
             .SetTag("loom.bytes", write.Known.Bytes)
             .SetTag("loom.index", write.Known.Index)
             .SetTag("loom.term", write.Known.Term);
@@ -78,7 +79,7 @@ internal static class WriteSpans
             return;
         }
 
-        _ = span.SetTag(StoreMetrics.MemberTag, member.Name)
+        _ = span.SetTag(MemberMeter.MemberTag, member.Name)
             .SetTag(Datacenter, member.Datacenter)
             .SetTag("loom.role", member.Role.ToString().ToLowerInvariant())
             .SetTag("loom.leader", member.Name == report.Leader)

@@ -14,7 +14,7 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
     /// <summary>The revision to read; 0: the newest that the consistency gives.</summary>
     public Revision At { get; init; }
 
-    /// <summary>Waits until this replica may answer, and returns the revision to read.</summary>
+    /// <summary>Waits until this replica may respond, and returns the revision to read.</summary>
     public async ValueTask<Revision> PinAsync(CancellationToken ct)
     {
         RangeResult now = await Reader

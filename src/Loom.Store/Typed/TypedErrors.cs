@@ -15,10 +15,7 @@ internal static class TypedErrors
     public static LoomException Conflict(string key, int attempts) =>
         new(
             LoomErrorCode.Conflict,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
-            )
+            $"Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
         );
 
     public static LoomException AlwaysCompacted() =>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Loom.Store.Watch;
 
 /// <summary>Why a watch ends: code, cause, fix, in that order.</summary>
@@ -7,27 +5,21 @@ internal static class WatchEnds
 {
     public static WatchCompactedException Compacted(long from, long compacted) =>
         new(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"the watch needs revision {from}, and the history below {compacted} is compacted. Read the keys again, and watch from the revision after that of the answer."
-            ),
+            $"the watch needs revision {from}, and the history below {compacted} is compacted. Read the keys again, and watch from the revision after that of the response.",
             new Revision(compacted)
         );
 
     public static LoomException NewEpoch(long epoch, long compacted) =>
         new WatchCompactedException(
             LoomErrorCode.NewEpoch,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"the state was taken up again from a backup (epoch {epoch}): revisions of before are not of this history. Read the keys again, and watch from the revision after that of the answer."
-            ),
+            $"the state was taken up again from a backup (epoch {epoch}): revisions of before are not of this history. Read the keys again, and watch from the revision after that of the response.",
             new Revision(compacted)
         );
 
     public static LoomException Lost() =>
         new(
             LoomErrorCode.WatchLost,
-            "the state of this member was found to differ from that of the majority, and what this watch delivered may have been wrong. Read the keys again, on another member, and watch from the revision after that of the answer."
+            "the state of this member was found to differ from that of the majority, and what this watch delivered may have been wrong. Read the keys again, on another member, and watch from the revision after that of the response."
         );
 
     public static LoomException Failed(string why) =>
@@ -39,9 +31,6 @@ internal static class WatchEnds
     public static LoomException TooMany(int limit) =>
         new(
             LoomErrorCode.Overloaded,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{limit} watches are open on this member already. Close some, or watch on another member."
-            )
+            $"{limit} watches are open on this member already. Close some, or watch on another member."
         );
 }

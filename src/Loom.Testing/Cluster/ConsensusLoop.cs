@@ -7,7 +7,7 @@ using Loom.Store.Commands;
 namespace Loom.Testing.Cluster;
 
 /// <summary>
-/// Steps all members on the caller's thread, until the call is answered and the cluster is at rest.
+/// Steps all members on the caller's thread, until the call has its result and the cluster is at rest.
 /// Consensus has a time of its own, which passes only in here. So a timeout of seconds takes no real time, and a slow
 /// machine causes none. Used under the cluster's lock.
 /// </summary>
@@ -46,11 +46,11 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
         Run(() => Now >= until);
     }
 
-    /// <summary>Gives a call to a member, and returns when <paramref name="isAnswered"/> says so.</summary>
-    public void Ask(SteppedMember member, ReplicaEvent call, Func<bool> isAnswered)
+    /// <summary>Gives a call to a member, and returns when <paramref name="isDone"/> says so.</summary>
+    public void Ask(SteppedMember member, ReplicaEvent call, Func<bool> isDone)
     {
         member.Post(call);
-        Run(isAnswered);
+        Run(isDone);
     }
 
     /// <exception cref="RaftException">The response of the member.</exception>

@@ -41,11 +41,6 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
 
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
-        CancellationToken cancellationToken = default
-    ) => ProposeAsync(payload, isReserved: false, cancellationToken);
-
-    public ValueTask<ProposalResult> ProposeAsync(
-        ReadOnlyMemory<byte> payload,
         bool isReserved,
         CancellationToken cancellationToken = default
     )
@@ -146,12 +141,7 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
         loop.Ask(member, new CaptureRequested(response.Add), () => response.Count > 0);
         CapturedSnapshot captured = response[0]
             ?? throw new RaftException(RaftErrorCode.NoQuorum, "This member has no state to capture yet.");
-        return new RaftSnapshot(
-            MemberDisk.ClusterId,
-            member.Id,
-            SnapshotManifestCodec.Encode(captured.Manifest),
-            captured.State
-        );
+        return new RaftSnapshot(SnapshotManifestCodec.Encode(captured.Manifest), captured.State);
     }
 
     private async ValueTask<T> CallAsync<T>(Func<T> call, CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ internal sealed class Inode(int number)
 {
     public const int BlockBytes = 4096;
 
-    // The arrays of blocks that a flush made needless. Nobody else knows them.
+    // The arrays of blocks that a flush made needless. Nothing else refers to them.
     private readonly Stack<byte[]> spare = [];
     private readonly List<byte[]?> blocks = [];
 

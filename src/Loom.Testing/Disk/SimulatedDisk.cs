@@ -1,6 +1,4 @@
 using Loom.Raft.Platform;
-#pragma warning disable IDE0005 // The test projects that compile this file need it; the package has SharedTypes.cs.
-#pragma warning restore IDE0005
 
 namespace Loom.Testing.Disk;
 
@@ -20,7 +18,7 @@ internal enum DiskOperation
 }
 
 /// <summary>
-/// The machine lost power, or the process was killed, inside of a file operation. Whoever catches it must forget all
+/// The machine lost power, or the process was killed, inside of a file operation. The code that catches it must forget all
 /// handles.
 /// </summary>
 internal sealed class SimulatedCrashException : Exception
@@ -431,21 +429,10 @@ internal sealed class SimulatedDisk : IFileSystem
 
     private sealed record NameChange(string Directory, string Path, string? From, Inode? Inode, bool IsDirectory);
 
-    private sealed class OpenFile : IFile
+    private sealed class OpenFile(SimulatedDisk disk, string path, Inode inode) : IFile
     {
-        private readonly SimulatedDisk disk;
-        private readonly string path;
-        private readonly Inode inode;
-        private readonly int generation;
+        private readonly int generation = disk.generation;
         private bool disposed;
-
-        public OpenFile(SimulatedDisk disk, string path, Inode inode)
-        {
-            this.disk = disk;
-            this.path = path;
-            this.inode = inode;
-            generation = disk.generation;
-        }
 
         public long Length => inode.Length;
 

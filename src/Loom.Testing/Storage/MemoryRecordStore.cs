@@ -37,7 +37,6 @@ internal sealed class MemoryRecordStore(
     /// <summary>Called before each is appended.</summary>
     public Action? Appending { get; set; }
 
-    /// <inheritdoc/>
     public long SizeBytes
     {
         get
@@ -49,7 +48,6 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    /// <inheritdoc/>
     public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex)
     {
         Appending?.Invoke();
@@ -76,7 +74,6 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    /// <inheritdoc/>
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record)
     {
         lock (gate)
@@ -89,7 +86,6 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    /// <inheritdoc/>
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
     {
         Reading?.Invoke();
@@ -99,7 +95,6 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    /// <inheritdoc/>
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed) =>
         beginCheckpoint?.Invoke(this, state(), completed) ?? false;
 
@@ -112,7 +107,6 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    /// <inheritdoc/>
     public void Remove(RecordKey key)
     {
         lock (gate)
@@ -124,7 +118,6 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         lock (gate)

@@ -239,7 +239,7 @@ internal sealed class ResponseBudgetTests
         Assert.That(Get("another").IsCompletedSuccessfully);
     }
 
-    // Without a quorum writes wait for seconds, and this member still answers local reads.
+    // Without a quorum writes wait for seconds, and this member still serves local reads.
     [Test]
     public async Task Writes_that_wait_keep_no_reader_waiting()
     {

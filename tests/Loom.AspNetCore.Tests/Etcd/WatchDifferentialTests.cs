@@ -200,7 +200,7 @@ internal sealed class WatchDifferentialTests
 
         private async Task<string> RespondAsync()
         {
-            Assert.That(await answered.WaitAsync(TimeSpan.FromSeconds(60)), Is.True, "no answer");
+            Assert.That(await answered.WaitAsync(TimeSpan.FromSeconds(60)), Is.True, "no response");
             lock (gate)
             {
                 return responses.Dequeue();

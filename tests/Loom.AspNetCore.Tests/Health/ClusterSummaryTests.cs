@@ -10,9 +10,9 @@ internal sealed class ClusterSummaryTests
     private static readonly string[] Names = ["a1", "a2", "b1", "b2", "c1", "c2"];
 
     [TestCase("", MemberCondition.Up, "the placement", 1, true)]
-    [TestCase("c1 c2", MemberCondition.Unheard, "No member in c answers.", 0, false)]
-    [TestCase("c1 c2 b2", MemberCondition.Unheard, "No member in c answers. b2 does not answer.", 0, false)]
-    [TestCase("b2 c2", MemberCondition.Unheard, "b2 and c2 do not answer.", 1, true)]
+    [TestCase("c1 c2", MemberCondition.Unheard, "No member in c responds.", 0, false)]
+    [TestCase("c1 c2 b2", MemberCondition.Unheard, "No member in c responds. b2 does not respond.", 0, false)]
+    [TestCase("b2 c2", MemberCondition.Unheard, "b2 and c2 do not respond.", 1, true)]
     [TestCase("b2", MemberCondition.Behind, "b2 is behind.", 1, true)]
     [TestCase("b2", MemberCondition.Trouble, "b2 is in trouble.", 1, true)]
     public void Only_a_cluster_of_well_and_current_members_is_ok(
@@ -38,7 +38,7 @@ internal sealed class ClusterSummaryTests
     public void A_dead_datacenter_stays_the_headline_after_its_vote_has_moved() =>
         Assert.That(
             ClusterSummary.Of(Seen("c1 c2", MemberCondition.Unheard, voters: "a1 a2 b1")),
-            Is.EqualTo(new ClusterSummary(ClusterCondition.Degraded, "No member in c answers.", 1, false))
+            Is.EqualTo(new ClusterSummary(ClusterCondition.Degraded, "No member in c responds.", 1, false))
         );
 
     [TestCase("a2 b1 b2 c1 c2", "a1 hears no other member. They may be working.")]

@@ -221,7 +221,7 @@ public sealed class AdmissionTests
     {
         FormingMember newcomer = Newcomer(999);
         HelloResponse response = newcomer.Formation.Validate(west.Formation.Hello(east.Id, ChannelKind.Control), out _);
-        HelloResponse outcome = west.Formation.Answered(east.Id, response);
+        HelloResponse outcome = west.Formation.OnResponse(east.Id, response);
         Assert.That(
             (outcome.Verdict, west.Formation.Problem),
             Is.EqualTo((HelloVerdict.Unavailable, (string?)null)),
@@ -418,7 +418,7 @@ public sealed class AdmissionTests
         FormingMember there
     ) =>
         (
-            caller.Formation.Answered(
+            caller.Formation.OnResponse(
                 id,
                 there.Formation.Validate(caller.Formation.Hello(id, ChannelKind.Control), out _)
             ),

@@ -117,7 +117,7 @@ public sealed class FormedClustersTests
         Assert.That(Ask().Verdict, Is.EqualTo(HelloVerdict.WrongCluster));
 
         _ = members[1].Dial(east);
-        Assert.That(east.Formation.Answered(west, Ask()).Reason, Is.Empty, "a reason would be logged");
+        Assert.That(east.Formation.OnResponse(west, Ask()).Reason, Is.Empty, "a reason would be logged");
         Assert.That(east.Formation.LearnedToken, Is.EqualTo("t"));
     }
 

@@ -248,7 +248,7 @@ internal sealed class FormingMember
     {
         HelloResponse response = other.Formation.Validate(Formation.Hello(other.Id, ChannelKind.Control), out _);
         PeerTarget? target = Formation.Targets.FirstOrDefault(t => t.Id == other.Id);
-        return Formation.Answered(other.Id, response with { DialledAt = target?.Urls ?? [] });
+        return Formation.OnResponse(other.Id, response with { DialledAt = target?.Urls ?? [] });
     }
 
     /// <summary>Everybody dials everybody and writes what there is to write, until nobody has anything more.</summary>

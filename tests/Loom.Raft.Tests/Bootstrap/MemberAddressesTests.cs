@@ -51,7 +51,7 @@ public sealed class MemberAddressesTests
         Commit(west.Formation.Improved()!);
 
         // A channel for requests does not say where it was dialled.
-        _ = west.Formation.Answered(
+        _ = west.Formation.OnResponse(
             east.Id,
             east.Formation.Validate(west.Formation.Hello(east.Id, Raft.Transport.ChannelKind.Rpc), out _)
         );

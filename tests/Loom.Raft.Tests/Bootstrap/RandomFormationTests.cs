@@ -176,7 +176,7 @@ public sealed class RandomFormationTests
             }
             else
             {
-                Note(to, to.Formation.Answered(from.Id, response!));
+                Note(to, to.Formation.OnResponse(from.Id, response!));
             }
         }
 

@@ -4,6 +4,7 @@ using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
+using Loom.Raft.Snapshots;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Bootstrap;
@@ -159,25 +160,19 @@ internal sealed class RestorationTests
     }
 
     /// <summary>With a session that has proposals under way.</summary>
-    private static RaftSnapshotDescription Snapshot()
+    private static SnapshotManifest Snapshot()
     {
         SessionTable sessions = new();
         sessions.Open(3, 4_000, default);
         Assert.That(sessions.Decide(40, 5_000, new ProposalId(3, 1), 1).Verdict, Is.EqualTo(SessionVerdict.Apply));
         sessions.Record(new ProposalId(3, 1), default);
-        return new RaftSnapshotDescription
-        {
-            Id = 1,
-            ClusterId = 0xC1,
-            Source = new MemberId(9),
-            At = new StatePosition(41, 6, AppliedSection.Encode(77, 5_000, sessions)),
-            Configuration = new Configuration(
-                PlacementGoal.Majority,
-                [new Member(new MemberId(9), 1, "old", "old", MemberRole.Voter, [], [])],
-                []
-            ),
-            Header = default,
-        };
+        Configuration members = new(
+            PlacementGoal.Majority,
+            [new Member(new MemberId(9), 1, "old", "old", MemberRole.Voter, [], [])],
+            []
+        );
+        StatePosition at = new(41, 6, AppliedSection.Encode(77, 5_000, sessions));
+        return new SnapshotManifest(1, 0xC1, new MemberId(9), 6, at, new ConfigurationAt(0, members), default);
     }
 
     private MemberDirectory Open(string? directory = null) =>

@@ -124,7 +124,7 @@ public sealed class UnclaimedMemberTests
         Assert.That(PeerTarget.Of(place).Name, Is.EqualTo(label));
         HelloResponse response = Joining(5)
             .Formation.Validate(east.Formation.Hello(Place.Id, ChannelKind.Control), out _);
-        HelloResponse outcome = east.Formation.Answered(Place.Id, response);
+        HelloResponse outcome = east.Formation.OnResponse(Place.Id, response);
         Assert.That(
             (outcome.Reason, outcome.IsTold, east.Formation.Problem),
             Is.EqualTo(("it joins the cluster now", false, (string?)null))

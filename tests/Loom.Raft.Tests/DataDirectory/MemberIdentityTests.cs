@@ -36,7 +36,7 @@ internal sealed partial class MemberIdentityTests
         Assert.That(MemberIdentity.Read(disk, "m"), Is.EqualTo(restored));
         byte[] older = disk.ReadAll("m/cluster")[..^8];
         (older[4], older[6]) = (1, (byte)(older.Length - 12));
-        BitConverter.TryWriteBytes(older.AsSpan(8), SmallFile.Checksum(older));
+        BitConverter.TryWriteBytes(older.AsSpan(8), Crc32C.OfHeader(older));
         SmallFile.Replace(disk, "m", "cluster", older);
         Assert.That(MemberIdentity.Read(disk, "m"), Is.EqualTo(Identity));
     }

@@ -1,5 +1,6 @@
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
+using Loom.Raft.Platform;
 using Loom.Testing.Disk;
 using NUnit.Framework;
 
@@ -56,7 +57,7 @@ public sealed class StartCounterTests
         byte[] old = new byte[36];
         System.Buffers.Binary.BinaryPrimitives.WriteUInt32LittleEndian(old, 0x54534D4C);
         old[4] = 1;
-        System.Buffers.Binary.BinaryPrimitives.WriteUInt32LittleEndian(old.AsSpan(8), SmallFile.Checksum(old));
+        System.Buffers.Binary.BinaryPrimitives.WriteUInt32LittleEndian(old.AsSpan(8), Crc32C.OfHeader(old));
         SmallFile.Replace(disk, "m", StartCounter.FileName, old);
         Assert.That(
             () => StartCounter.Raise(disk, "m", Identity, 1),

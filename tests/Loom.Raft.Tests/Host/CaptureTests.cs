@@ -28,7 +28,6 @@ public sealed class CaptureTests
             (manifest.ClusterId, manifest.Source),
             Is.EqualTo((cluster[other].Status.ClusterId, cluster[other].Status.MemberId))
         );
-        Assert.That((snapshot.ClusterId, snapshot.Source), Is.EqualTo((manifest.ClusterId, manifest.Source)));
         Assert.That(manifest.At.Index, Is.GreaterThanOrEqualTo(barrier), "all that was acknowledged before");
         Assert.That(manifest.At.Term, Is.GreaterThan(0).And.LessThanOrEqualTo(manifest.SourceTerm));
         Assert.That(

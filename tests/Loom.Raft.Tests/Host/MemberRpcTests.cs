@@ -76,7 +76,7 @@ public sealed class MemberRpcTests
                 .Range(0, PeerRpc.MaxWaiting + PeerRpc.MaxLines + 1)
                 .Select(_ => east.CallAsync(cluster["west"].Status.MemberId, "hangs", default, Long)),
         ];
-        Assert.That(Text(await await Task.WhenAny(asked)), Does.Contain("64 other questions wait"));
+        Assert.That(Text(await await Task.WhenAny(asked)), Does.Contain("64 other RPCs wait"));
 
         await cluster.StopAsync("east");
         Assert.That((await Task.WhenAll(asked)).Select(Text), Has.Some.Contain("the asking member has stopped"));

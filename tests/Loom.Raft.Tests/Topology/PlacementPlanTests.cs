@@ -22,7 +22,7 @@ public sealed class PlacementPlanTests
         Assert.That(
             (string.Join("; ", answer.Steps), string.Join(',', answer.Mended)),
             Is.EqualTo((steps, mended)),
-            string.Join('\n', answer.Answers)
+            string.Join('\n', answer.Checks)
         );
     }
 
@@ -42,14 +42,14 @@ public sealed class PlacementPlanTests
         )
         {
             PlacementPlan answer = PlacementPlan.Of(goal, plan);
-            if (answer.Answers[0].IsYes)
+            if (answer.Checks[0].IsYes)
             {
                 Assert.That(answer.Steps, Is.Empty);
                 continue;
             }
 
             Assert.That(
-                PlacementPlan.Of(goal, answer.Mended).Answers[0].IsYes,
+                PlacementPlan.Of(goal, answer.Mended).Checks[0].IsYes,
                 Is.True,
                 string.Join(',', plan.AsEnumerable())
             );
@@ -65,7 +65,7 @@ public sealed class PlacementPlanTests
                     [new("a", a, 0), new("b", b, 0), new("c", c, 0), new("d", d, 0), new("e", e, 0)]
             )
             {
-                if (Cost(plan, other).CompareTo(cost) < 0 && PlacementPlan.Of(goal, other).Answers[0].IsYes)
+                if (Cost(plan, other).CompareTo(cost) < 0 && PlacementPlan.Of(goal, other).Checks[0].IsYes)
                 {
                     Assert.Fail(
                         $"{string.Join(',', plan.AsEnumerable())}: {string.Join(',', answer.Mended)}, but {string.Join(',', other.AsEnumerable())} is a smaller change"

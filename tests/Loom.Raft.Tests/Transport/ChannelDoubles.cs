@@ -118,5 +118,5 @@ internal sealed class OpenGate(MemberId self, string? name = null, string? url =
         );
     }
 
-    public HelloResponse Answered(MemberId peer, HelloResponse response) => response;
+    public HelloResponse OnResponse(MemberId peer, HelloResponse response) => response;
 }

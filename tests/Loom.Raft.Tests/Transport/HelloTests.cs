@@ -99,7 +99,7 @@ public sealed class HelloTests
                     foreach (FormingMember validator in new[] { unformed[0], formed[0] })
                     {
                         HelloResponse response = validator.Formation.Validate(hello, out _);
-                        _ = validator.Formation.Answered(
+                        _ = validator.Formation.OnResponse(
                             hello.From,
                             response with
                             {

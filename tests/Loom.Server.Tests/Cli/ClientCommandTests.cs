@@ -189,7 +189,7 @@ internal sealed class ClientCommandTests
     {
         node.Node.Fault = write => new RaftException(
             RaftErrorCode.DeadlineExceeded,
-            "no answer within 7 s",
+            "no response within 7 s",
             write ? WriteOutcome.Unknown : WriteOutcome.NotApplied
         );
         (int code, _, string error) = await RunAsync("put", "a", "1");

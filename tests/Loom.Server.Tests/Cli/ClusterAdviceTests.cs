@@ -36,7 +36,7 @@ internal sealed class ClusterAdviceTests
         CommandRun status = await LoomAsync("status");
         Assert.That(
             status.Output,
-            Does.Match($"{ServedCluster.Name(1)}.*no answer").And.Match($"{ServedCluster.Name(2)}.*no answer")
+            Does.Match($"{ServedCluster.Name(1)}.*no response").And.Match($"{ServedCluster.Name(2)}.*no response")
         );
         cluster.Start(1);
         await PutAsync();

@@ -43,7 +43,7 @@ internal sealed class StatusCommandTests
         // Once it is gone it is counted as gone.
         await embedded.DisposeAsync();
         (role, losses) = await StatusAsync(cluster, status => status.Losses == 0);
-        Assert.That((role, losses), Is.EqualTo(("voter, no answer", 0)));
+        Assert.That((role, losses), Is.EqualTo(("voter, no response", 0)));
     }
 
     /// <summary>Only the leader changes votes, and any member can be asked.</summary>

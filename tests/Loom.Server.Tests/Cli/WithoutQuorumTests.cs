@@ -44,7 +44,7 @@ internal sealed class WithoutQuorumTests
         Assert.That(well.GetProperty("can_lose_datacenter").GetBoolean(), Is.True);
 
         await cluster.StopAsync(2);
-        await UntilAsync(8, "status -o table", "No member in south answers.\ncluster ");
+        await UntilAsync(8, "status -o table", "No member in south responds.\ncluster ");
 
         await cluster.StopAsync(1);
         CommandRun status = await UntilAsync(

@@ -26,7 +26,7 @@ internal sealed class Patient
 
     public ClusterReport Cluster { get; }
 
-    public Observations Seen => new([new EndpointReport("a:2379", EndpointState.Answers, "1")], Cluster);
+    public Observations Seen => new([new EndpointReport("a:2379", EndpointState.Responds, "1")], Cluster);
 
     /// <summary>Each finding as "severity code members".</summary>
     public string[] Findings => Lines(Seen);

@@ -159,7 +159,7 @@ internal sealed class RulesTests
         ("forms", EndpointState.HasNoData, null, false, "Critical not-ready"),
         ("minority", EndpointState.CannotLogIn, null, true, ""),
         ("minority", EndpointState.CannotLogIn, null, false, "Critical no-quorum"),
-        ("foreign", EndpointState.Answers, "2", true, "Critical endpoints-differ"),
+        ("foreign", EndpointState.Responds, "2", true, "Critical endpoints-differ"),
     ];
 
     [Test]

@@ -222,7 +222,7 @@ internal sealed class ClusterTests
             Is.EqualTo(new[] { "east east1", "east east2", "south south1", "west west1" })
         );
         Assert.That(lines.Count(l => l.Split('\t') is [_, _, "leader", ..]), Is.EqualTo(1));
-        Assert.That(lines.Count(l => l.Contains("no answer", StringComparison.Ordinal)), Is.Zero);
+        Assert.That(lines.Count(l => l.Contains("no response", StringComparison.Ordinal)), Is.Zero);
         Assert.That(lines[^1], Is.EqualTo("You can lose any one datacenter."));
     }
 }

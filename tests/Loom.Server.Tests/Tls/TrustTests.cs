@@ -163,7 +163,7 @@ internal sealed class TrustTests
             NotBefore = now.AddDays(-335),
             NotAfter = now.AddDays(30.5),
         };
-        using CertificateMonitor monitor = new("peer", () => [facts], new MeterOptions("test"), folder.Log, time);
+        using CertificateMonitor monitor = new("peer", () => [facts], new Meter("test"), folder.Log, time);
         Assert.That(monitor.Warnings, Is.Empty);
 
         time.Advance(TimeSpan.FromDays(1));

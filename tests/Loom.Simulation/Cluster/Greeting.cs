@@ -171,7 +171,7 @@ internal sealed class Greeting
 
         PeerHello hello = formation.Hello(id, ChannelKind.Control) with { Speaks = setup.Speaks };
         HelloResponse response = there.Process.Greeting!.Validate(hello) with { DialledAt = urls };
-        HelloVerdict verdict = formation.Answered(id, response).Verdict;
+        HelloVerdict verdict = formation.OnResponse(id, response).Verdict;
         cluster.Trace.Add(member.Number, "greets n{0}: verdict {1}", there.Number, (int)verdict);
         return verdict == HelloVerdict.Accepted;
     }

@@ -185,7 +185,7 @@ internal sealed class FirstFlagsModel
                 from.Member.Formation.Hello(target.Id, ChannelKind.Control),
                 out _
             );
-            _ = from.Member.Formation.Answered(target.Id, response with { DialledAt = target.Urls });
+            _ = from.Member.Formation.OnResponse(target.Id, response with { DialledAt = target.Urls });
             Act(to);
             Act(from);
         }

@@ -37,7 +37,7 @@ internal sealed class ClusterTests : BrowserTest
         await fleet["west1"].Leases.GrantAsync(TimeSpan.FromHours(1), id: 0xabc);
         await fleet.SettleAsync("east1");
         await fleet.StopAsync("south1");
-        await Expect(View.Locator("h1")).ToHaveTextAsync("No member in south answers.");
+        await Expect(View.Locator("h1")).ToHaveTextAsync("No member in south responds.");
         await Expect(Rows("Members in south")).ToContainTextAsync("down");
         await Expect(View.Locator(".verdict.warn"))
             .ToContainTextAsync("The loss of one more voter can stop all writes.");
@@ -62,7 +62,7 @@ internal sealed class ClusterTests : BrowserTest
 
         await fleet.StopAsync("east1");
         ILocator alert = Tab.GetByRole(AriaRole.Alert);
-        await Expect(alert).ToContainTextAsync("east1, which serves this page, does not answer");
+        await Expect(alert).ToContainTextAsync("east1, which serves this page, does not respond");
         await Expect(Link("west1")).ToHaveAttributeAsync("href", fleet.Url("west1"));
         await Expect(Group("Value")).ToHaveTextAsync("some");
 

@@ -50,7 +50,7 @@ export function change(member) {
 }
 
 function open(title, fixed, fields) {
-  const answer = h("div.stack", { role: "status" });
+  const outcome = h("div.stack", { role: "status" });
   const risk = h("div");
   const dialog = h("dialog", { "aria-labelledby": "change" });
   const close = h("button", { type: "button", onclick: () => dialog.close() }, "Close");
@@ -59,29 +59,29 @@ function open(title, fixed, fields) {
 
   async function tryOut(values) {
     const [request, tried] = [{ ...fixed, ...values }, ++edits];
-    patch(answer, note("plain", "Asking the cluster…"));
+    patch(outcome, note("plain", "Asking the cluster…"));
     const result = await send(request).catch((error) => error);
     if (tried !== edits) return;
     if (!(result instanceof Error))
       return patch(
-        answer,
+        outcome,
         plan(request, result, () => apply(request)),
       );
-    patch(answer, note("bad", h("b", "The cluster would refuse this. "), result.message));
+    patch(outcome, note("bad", h("b", "The cluster would refuse this. "), result.message));
     if (result.status === 428)
       patch(risk, field("To do it anyway, give a reason. It is logged.", { name: "acceptRisk" }));
   }
 
   async function apply(request) {
     inputs.disabled = true;
-    patch(answer, note("plain", "Applying…"));
+    patch(outcome, note("plain", "Applying…"));
     close.focus();
     try {
       const { members } = await send({ ...request, apply: true });
-      patch(answer, [note("good", "Done."), request.kind === "add" && howToStart(request.name, members)]);
+      patch(outcome, [note("good", "Done."), request.kind === "add" && howToStart(request.name, members)]);
     } catch (error) {
       patch(
-        answer,
+        outcome,
         note("bad", error.message, !error.status && " The change may have taken place. Look before you repeat it."),
       );
       inputs.disabled = false;
@@ -91,9 +91,9 @@ function open(title, fixed, fields) {
   const inputs = h("fieldset.stack", fields, risk, h("button", "Dry run"));
   inputs.oninput = () => {
     edits++;
-    patch(answer, null);
+    patch(outcome, null);
   };
-  dialog.append(form("form.stack", tryOut, h("div.heading", h("h2", { id: "change" }, title), close), inputs, answer));
+  dialog.append(form("form.stack", tryOut, h("div.heading", h("h2", { id: "change" }, title), close), inputs, outcome));
   dialog.onclose = () => dialog.remove();
   document.body.append(dialog);
   dialog.showModal();

@@ -16,7 +16,7 @@ export const session = {
   },
 };
 
-/** A failure has the member's sentence, the HTTP status and the store's error code. Status 0: there was no answer. */
+/** A failure has the member's sentence, the HTTP status and the store's error code. Status 0: there was no response. */
 async function post(name, body, signal) {
   const token = sessionStorage.getItem("loom.token");
   const response = await fetch(new URL(`api/${name}`, import.meta.url), {
@@ -28,7 +28,7 @@ async function post(name, body, signal) {
   if (response?.ok) return response;
   const text = response
     ? (await response.text()).trim() || `Status ${response.status}.`
-    : "The member does not answer.";
+    : "The member does not respond.";
   throw Object.assign(new Error(text), { status: response?.status ?? 0, code: response?.headers.get("loom-code") });
 }
 

@@ -107,7 +107,7 @@ function showGone(why) {
     why != null &&
       note(
         "bad",
-        h("b", `${self?.name ?? "The member"}, which serves this page, does not answer. `),
+        h("b", `${self?.name ?? "The member"}, which serves this page, does not respond. `),
         `${why} ${time ? `You see the state of ${clock(time)}.` : ""} The page keeps trying.`,
         others.length > 0 && [" Or open another member:", others],
       ),

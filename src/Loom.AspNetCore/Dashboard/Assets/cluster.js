@@ -75,7 +75,7 @@ function loadOf(pulse, before) {
   const old = before?.pulse;
   if (!pulse || !old) return null;
   const seconds = pulse.upSeconds - old.upSeconds;
-  if (seconds === 0) return before.load; // The member's next answer is late.
+  if (seconds === 0) return before.load; // The member's next response is late.
   const counted = new Map(old.writes);
   const buckets = pulse.writes.map(([micros, all]) => [micros / 1000, (all - (counted.get(micros) ?? 0)) / seconds]);
   if (seconds < 0 || buckets.some(([, writes]) => writes < 0)) return null; // It has restarted.

@@ -13,7 +13,7 @@ export const events = ({ only }) => ({
   head: () =>
     heading(
       "Events",
-      "The last day, newest first, from all members that answer.",
+      "The last day, newest first, from all members that respond.",
       h(
         "div.choices",
         h("a", { href: route("events"), "aria-current": !only && "true" }, "All"),

@@ -11,7 +11,7 @@ const list = (title, text, columns, empty) => () => ({
   head: () => heading(title, text),
   body: ({ rows, more, silent }) => [
     card(null, table(title, columns, rows, empty), more && h("p.foot", "There are more than this list can hold.")),
-    silent?.length > 0 && note("warn", `No answer from ${silent.join(", ")}. Their watches are not in the list.`),
+    silent?.length > 0 && note("warn", `No response from ${silent.join(", ")}. Their watches are not in the list.`),
   ],
 });
 

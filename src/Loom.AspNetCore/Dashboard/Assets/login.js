@@ -4,16 +4,16 @@ import { call, session } from "./api.js";
 /** Shows the form, and returns when the user has logged in. */
 export function login(parent, hadSession) {
   return new Promise((done) => {
-    const answer = h("div", { role: "alert" }, hadSession && note("warn", "Your login has ended. Log in again."));
+    const outcome = h("div", { role: "alert" }, hadSession && note("warn", "Your login has ended. Log in again."));
     const submit = async ({ user, password }) => {
-      patch(answer, note("plain", "Logging in…"));
+      patch(outcome, note("plain", "Logging in…"));
       try {
         session.begin(user, (await call("login", { user, password })).token);
         done();
       } catch (error) {
         // The users were turned off meanwhile.
         if (error.code === "LOOM1065") return done();
-        patch(answer, note("bad", error.status === 401 ? "The name or the password is wrong." : error.message));
+        patch(outcome, note("bad", error.status === 401 ? "The name or the password is wrong." : error.message));
       }
     };
     document.title = "Log in · Loom";
@@ -26,7 +26,7 @@ export function login(parent, hadSession) {
         field("User", { name: "user", required: true, autocomplete: "username" }),
         field("Password", { name: "password", type: "password", autocomplete: "current-password" }),
         !isSecureContext && note("warn", "This connection has no TLS. Others on the network can read the password."),
-        answer,
+        outcome,
         h("button.primary", "Log in"),
       ),
     );

@@ -71,7 +71,7 @@ internal sealed class GatewayCall : IAsyncDisposable
         WriteHeader(requests.Writer.GetSpan(FrameHeaderBytes), message.CalculateSize());
         requests.Writer.Advance(FrameHeaderBytes);
         message.WriteTo(requests.Writer);
-        await requests.Writer.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await requests.Writer.FlushAsync(cancellationToken);
     }
 
     /// <summary>The client has no more requests.</summary>
@@ -82,7 +82,7 @@ internal sealed class GatewayCall : IAsyncDisposable
     {
         while (true)
         {
-            ReadResult read = await responses.Reader.ReadAsync(cancellationToken).ConfigureAwait(false);
+            ReadResult read = await responses.Reader.ReadAsync(cancellationToken);
             if (TryTake(read.Buffer, out ReadOnlySequence<byte> frame))
             {
                 IMessage message = method.OutputType.Parser.ParseFrom(frame);
@@ -101,10 +101,10 @@ internal sealed class GatewayCall : IAsyncDisposable
     /// <summary>Ends the call where it has not ended, and waits for the service.</summary>
     public async ValueTask DisposeAsync()
     {
-        await lifetime.CancelAsync().ConfigureAwait(false);
-        await requests.Writer.CompleteAsync().ConfigureAwait(false);
-        await responses.Reader.CompleteAsync().ConfigureAwait(false);
-        await running.ConfigureAwait(false);
+        await lifetime.CancelAsync();
+        await requests.Writer.CompleteAsync();
+        await responses.Reader.CompleteAsync();
+        await running;
         lifetime.Dispose();
     }
 
@@ -138,19 +138,19 @@ internal sealed class GatewayCall : IAsyncDisposable
     {
         try
         {
-            await run(inner).ConfigureAwait(false);
+            await run(inner);
         }
         // A call that was aborted may end with anything; that it ended without a status is what its caller sees.
 #pragma warning disable CA1031
         catch (Exception)
 #pragma warning restore CA1031
         {
-            await lifetime.CancelAsync().ConfigureAwait(false);
+            await lifetime.CancelAsync();
         }
         finally
         {
-            await responses.Writer.CompleteAsync().ConfigureAwait(false);
-            await requests.Reader.CompleteAsync().ConfigureAwait(false);
+            await responses.Writer.CompleteAsync();
+            await requests.Reader.CompleteAsync();
         }
     }
 }

@@ -18,16 +18,14 @@ internal sealed class GatewayRequests(JsonBody body, MethodDescriptor method) : 
     /// <exception cref="JsonBodyException">What comes is no such request.</exception>
     public async ValueTask<bool> ReadAsync(CancellationToken cancellationToken)
     {
-        waiting = await body.ReadAsync(cancellationToken).ConfigureAwait(false) is { } json
-            ? JsonRequest.Read(json, method.InputType)
-            : null;
+        waiting = await body.ReadAsync(cancellationToken) is { } json ? JsonRequest.Read(json, method.InputType) : null;
         return waiting is not null;
     }
 
     /// <summary>Sends what waits; an empty request where none does.</summary>
     public async ValueTask SendAsync(GatewayCall call, CancellationToken cancellationToken)
     {
-        await call.SendAsync(Take(), cancellationToken).ConfigureAwait(false);
+        await call.SendAsync(Take(), cancellationToken);
         body.Release();
     }
 

@@ -46,7 +46,7 @@ internal static class GatewayResponse
         Begin(response, StatusCode.OK);
         JsonMessage.Write(response.BodyWriter, message);
         response.ContentLength = response.BodyWriter.UnflushedBytes;
-        await response.BodyWriter.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await response.BodyWriter.FlushAsync(cancellationToken);
     }
 
     public static Task WriteAsync(HttpResponse response, Status error, CancellationToken cancellationToken)
@@ -83,7 +83,7 @@ internal static class GatewayResponse
         line.Write("{\"result\":"u8);
         JsonMessage.Write(line, message);
         line.Write("}\n"u8);
-        await response.BodyWriter.WriteAsync(line.WrittenMemory, cancellationToken).ConfigureAwait(false);
+        await response.BodyWriter.WriteAsync(line.WrittenMemory, cancellationToken);
     }
 
     /// <summary>The end of a stream that failed. Its HTTP status is long gone when messages came before.</summary>
@@ -143,6 +143,6 @@ internal static class GatewayResponse
             writer.WriteEndObject();
         }
 
-        await response.BodyWriter.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await response.BodyWriter.FlushAsync(cancellationToken);
     }
 }

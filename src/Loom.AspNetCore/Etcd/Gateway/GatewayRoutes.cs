@@ -7,7 +7,7 @@ namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// etcd's JSON paths, all POST, below /v3/ (or its older name /v3beta/), and the gRPC method behind each. A method that
-/// this node does not serve answers Unimplemented.
+/// this node does not serve returns Unimplemented.
 /// </summary>
 internal static class GatewayRoutes
 {

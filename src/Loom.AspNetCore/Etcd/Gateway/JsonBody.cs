@@ -4,10 +4,13 @@ using Loom.AspNetCore.Etcd.Translation;
 
 namespace Loom.AspNetCore.Etcd.Gateway;
 
-/// <summary>What is wrong with a body, and the status it is answered with.</summary>
+/// <summary>What is wrong with a body, and the status of the response.</summary>
 internal sealed class JsonBodyException(Grpc.Core.StatusCode code, string message) : Exception(message)
 {
     public Grpc.Core.StatusCode Code { get; } = code;
+
+    /// <summary>The body is within its limits, but other requests take the memory for it.</summary>
+    public bool IsBusy { get; init; }
 }
 
 /// <summary>
@@ -41,7 +44,7 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
                 slow.CancelAfter(timeout);
             }
 
-            ReadResult read = await ReadMoreAsync(slow.Token, cancellationToken).ConfigureAwait(false);
+            ReadResult read = await ReadMoreAsync(slow.Token, cancellationToken);
             SequencePosition consumed = read.Buffer.End;
             bool done;
             try
@@ -89,7 +92,7 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
     {
         try
         {
-            return await body.ReadAsync(slow).ConfigureAwait(false);
+            return await body.ReadAsync(slow);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -133,11 +136,13 @@ internal sealed class JsonBody(PipeReader body, RequestBudget budget, TimeSpan t
             bytes > budget.MaxJsonBytes ? $"grpc: received message larger than max ({bytes} vs. {budget.MaxJsonBytes})"
             : scanner.Values > budget.MaxParts
                 ? $"grpc: received message larger than max ({scanner.Values} vs. {budget.MaxParts} JSON values)"
-            : !budget.TryGrow(ref held, bytes, scanner.Values) ? EtcdError.TooManyRequests
             : null;
-        if (trouble is not null)
+        if (trouble is not null || !budget.TryGrow(ref held, bytes, scanner.Values))
         {
-            throw new JsonBodyException(Grpc.Core.StatusCode.ResourceExhausted, trouble);
+            throw new JsonBodyException(Grpc.Core.StatusCode.ResourceExhausted, trouble ?? EtcdError.TooManyRequests)
+            {
+                IsBusy = trouble is null,
+            };
         }
     }
 

@@ -41,15 +41,13 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
             )
         )
         {
-            await GatewayResponse.WriteTextAsync(context.Response, StatusCodes.Status404NotFound).ConfigureAwait(false);
+            await GatewayResponse.WriteTextAsync(context.Response, StatusCodes.Status404NotFound);
             return;
         }
 
         if (!HttpMethods.IsPost(context.Request.Method))
         {
-            await GatewayResponse
-                .WriteTextAsync(context.Response, StatusCodes.Status405MethodNotAllowed)
-                .ConfigureAwait(false);
+            await GatewayResponse.WriteTextAsync(context.Response, StatusCodes.Status405MethodNotAllowed);
             return;
         }
 
@@ -64,7 +62,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
         );
         try
         {
-            await CallAsync(context, method).ConfigureAwait(false);
+            await CallAsync(context, method);
         }
         catch (Exception exception)
             when (context.RequestAborted.IsCancellationRequested
@@ -86,7 +84,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
         try
         {
             RequireTimeout(context.Request);
-            isAny = await requests.ReadAsync(context.RequestAborted).ConfigureAwait(false);
+            isAny = await requests.ReadAsync(context.RequestAborted);
             RequireSize(requests.WaitingBytes);
             endpoint = endpoints.GetValueOrDefault(GatewayRoutes.GrpcPath(method))
                 ?? throw new JsonBodyException(StatusCode.Unimplemented, $"unknown service {method.Service.FullName}");
@@ -98,71 +96,69 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
                 method.IsClientStreaming && exception.Code == StatusCode.InvalidArgument
                     ? StatusCode.Unknown
                     : exception.Code;
-            await GatewayResponse
-                .WriteAsync(context.Response, new Status(code, exception.Message), context.RequestAborted)
-                .ConfigureAwait(false);
+            await GatewayResponse.WriteAsync(
+                context.Response,
+                new Status(code, exception.Message),
+                context.RequestAborted
+            );
             return;
         }
 
         await using GatewayCall call = GatewayCall.Start(context, endpoint, method);
         if (method.IsClientStreaming)
         {
-            await StreamBothWaysAsync(context, call, requests, isAny).ConfigureAwait(false);
+            await StreamBothWaysAsync(context, call, requests, isAny);
             return;
         }
 
-        await requests.SendAsync(call, context.RequestAborted).ConfigureAwait(false);
-        await call.EndRequestsAsync().ConfigureAwait(false);
+        await requests.SendAsync(call, context.RequestAborted);
+        await call.EndRequestsAsync();
         Task response = method.IsServerStreaming ? StreamAsync(context, call) : RespondAsync(context, call);
-        await response.ConfigureAwait(false);
+        await response;
     }
 
     private static async Task RespondAsync(HttpContext context, GatewayCall call)
     {
-        IMessage? message = await call.ReadAsync(context.RequestAborted).ConfigureAwait(false);
+        IMessage? message = await call.ReadAsync(context.RequestAborted);
 
         // A message without the status that follows it is none.
-        IMessage? end = message is null ? null : await call.ReadAsync(context.RequestAborted).ConfigureAwait(false);
+        IMessage? end = message is null ? null : await call.ReadAsync(context.RequestAborted);
         Status status = call.Status;
         if (message is not null && end is null && status.StatusCode == StatusCode.OK)
         {
             // The text is made at once. The message must not wait with it for a slow client.
             Task written = GatewayResponse.WriteAsync(context.Response, message, context.RequestAborted);
             message = null;
-            await written.ConfigureAwait(false);
+            await written;
         }
         else
         {
-            await GatewayResponse.WriteAsync(context.Response, status, context.RequestAborted).ConfigureAwait(false);
+            await GatewayResponse.WriteAsync(context.Response, status, context.RequestAborted);
         }
 
         // Now, not when the service has ended too: behind a deadline that passed it may still be at work.
-        await context.Response.CompleteAsync().ConfigureAwait(false);
+        await context.Response.CompleteAsync();
     }
 
     private static async Task StreamAsync(HttpContext context, GatewayCall call)
     {
-        while (await call.ReadAsync(context.RequestAborted).ConfigureAwait(false) is { } message)
+        while (await call.ReadAsync(context.RequestAborted) is { } message)
         {
-            await GatewayResponse
-                .WritePieceAsync(context.Response, message, context.RequestAborted)
-                .ConfigureAwait(false);
+            await GatewayResponse.WritePieceAsync(context.Response, message, context.RequestAborted);
         }
 
         if (call.Status.StatusCode != StatusCode.OK)
         {
-            await GatewayResponse
-                .WritePieceAsync(context.Response, call.Status, context.RequestAborted)
-                .ConfigureAwait(false);
+            await GatewayResponse.WritePieceAsync(context.Response, call.Status, context.RequestAborted);
         }
         else if (!context.Response.HasStarted)
         {
             // A stream without messages is a stream all the same: chunked.
             GatewayResponse.Begin(context.Response, StatusCode.OK);
-            await context.Response.StartAsync(context.RequestAborted).ConfigureAwait(false);
+            await context.Response.StartAsync(context.RequestAborted);
         }
 
-        await context.Response.CompleteAsync().ConfigureAwait(false);
+        await context.Response.CompleteAsync();
     }
 
     private static async Task StreamBothWaysAsync(
@@ -176,12 +172,12 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
         Task sending = SendAllAsync(call, requests, isAny, ending.Token);
         try
         {
-            await StreamAsync(context, call).ConfigureAwait(false);
+            await StreamAsync(context, call);
         }
         finally
         {
-            await ending.CancelAsync().ConfigureAwait(false);
-            await sending.ConfigureAwait(false);
+            await ending.CancelAsync();
+            await sending;
         }
     }
 
@@ -197,9 +193,9 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
     {
         try
         {
-            for (bool isNext = isAny; isNext; isNext = await requests.ReadAsync(ending).ConfigureAwait(false))
+            for (bool isNext = isAny; isNext; isNext = await requests.ReadAsync(ending))
             {
-                await requests.SendAsync(call, ending).ConfigureAwait(false);
+                await requests.SendAsync(call, ending);
             }
         }
         catch (Exception exception) when (exception is JsonBodyException or OperationCanceledException or IOException)
@@ -207,7 +203,7 @@ internal sealed partial class JsonGateway(EtcdLimits limits, RequestBudget budge
             // The stream's own end says the rest.
         }
 
-        await call.EndRequestsAsync().ConfigureAwait(false);
+        await call.EndRequestsAsync();
     }
 
     /// <summary>gRPC's limit, in the words of etcd's.</summary>

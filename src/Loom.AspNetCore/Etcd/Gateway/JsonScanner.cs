@@ -4,7 +4,7 @@ namespace Loom.AspNetCore.Etcd.Gateway;
 
 /// <summary>
 /// Finds the end of a JSON value, byte by byte, so that a body may hold several and arrive in pieces. What is wrong is
-/// said in the words of Go's encoding/json, which etcd's gateway answers with.
+/// said in the words of Go's encoding/json, which etcd's gateway responds with.
 /// It knows one value's structure only; what the value means is the parser's business.
 /// </summary>
 internal sealed class JsonScanner

@@ -6,7 +6,7 @@ namespace Loom.AspNetCore.Etcd.Translation;
 /// <summary>
 /// Errors of v3lock and v3election. In etcd these services are clients of their own server and hand its errors on as
 /// plain text, so everything is Unknown with etcd's text; clients compare it. Only what says that this member cannot
-/// answer now stays Unavailable: a client that hears that goes to another one, which etcd's cannot.
+/// respond now stays Unavailable: a client that hears that goes to another one, which etcd's cannot.
 /// </summary>
 internal static class ClaimError
 {

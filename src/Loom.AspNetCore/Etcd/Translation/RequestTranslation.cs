@@ -115,7 +115,7 @@ internal static class RequestTranslation
     }
 
     /// <summary>
-    /// True when etcd would answer from the local replica: only serializable ranges in both branches.
+    /// True when etcd would respond from the local replica: only serializable ranges in both branches.
     /// </summary>
     public static bool IsSerializable(Wire.TxnRequest request) =>
         AllSerializable(request.Success) && AllSerializable(request.Failure);

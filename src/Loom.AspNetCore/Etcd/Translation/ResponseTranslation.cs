@@ -92,13 +92,13 @@ internal static class ResponseTranslation
                 return new Wire.ResponseOp { ResponseTxn = Txn(request.RequestTxn, nested, new Wire.ResponseHeader()) };
             default:
                 throw new InvalidOperationException(
-                    $"an operation answered with {result.GetType().Name}, which etcd's API cannot say"
+                    $"an operation returned {result.GetType().Name}, which etcd's API cannot say"
                 );
         }
     }
 
     /// <summary>
-    /// The node's own retry met its first application: what was read is gone (P2). Plain puts answer nothing but the
+    /// The node's own retry met its first application: what was read is gone (P2). Plain puts return nothing but the
     /// revision, so their response is whole;
     /// anything that read would be an invention, so the client gets the code of an unknown outcome and asks again.
     /// </summary>

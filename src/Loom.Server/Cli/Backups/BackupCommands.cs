@@ -82,12 +82,12 @@ internal static class BackupCommands
     private static string NotEmpty(ParseResult parsed, Argument<string> argument) =>
         parsed.GetValue(argument) is { Length: > 0 } path
             ? path
-            : throw new CommandException(ExitCode.Usage, $"the {argument.Name} is empty", "write a path");
+            : throw CommandException.Usage($"the {argument.Name} is empty", "write a path");
 
     private static string FileOf(string path) =>
         !Directory.Exists(path) ? path
         : LoomBackup.List(path) is [.., var newest] ? newest.Path
-        : throw new CommandException(ExitCode.Failure, $"{path} holds no backup", "name the --backup-dir of a member");
+        : throw CommandException.Failure($"{path} holds no backup", "name the --backup-dir of a member");
 
     private static void Write(DataWriter data, string path, IReadOnlyList<string> ids)
     {

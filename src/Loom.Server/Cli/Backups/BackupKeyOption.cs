@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Loom.Server.Errors;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
@@ -21,7 +20,7 @@ internal sealed class BackupKeyOption
     public string? Path(ParseResult parsed, CommandSession session) =>
         parsed.GetValue(option) is var path and not ""
             ? path ?? Contexts.ContextChoice.Text(session.Context.Environment[Variable])
-            : throw new CommandException(ExitCode.Usage, "--backup-key-file is empty", "name a key file");
+            : throw CommandException.Usage("--backup-key-file is empty", "name a key file");
 
     /// <summary>Null: the option is not given. Call it inside <see cref="LocalFiles"/>, which explains its failures.</summary>
     public LoomBackupKeys? Load(ParseResult parsed, CommandSession session) =>

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Loom.Server.Cli.Output;
 using Loom.Store;
 
@@ -15,34 +14,19 @@ internal static class BackupText
             return;
         }
 
-        string member = report.Configuration.Find(report.Source)?.Name ?? Hex(report.Source.Value);
+        string member = report.Configuration.Find(report.Source)?.Name ?? $"{report.Source.Value:x}";
         data.Fact("backup", report.Path);
-        data.Fact(
-            "revision",
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{report.Revision}, {Compaction(report.CompactRevision.Number)}"
-            )
-        );
-        data.Fact("keys", string.Create(CultureInfo.InvariantCulture, $"{report.Keys}, {report.Records} records"));
-        data.Fact("bytes", string.Create(CultureInfo.InvariantCulture, $"{report.Bytes}"));
+        data.Fact("revision", $"{report.Revision}, {Compaction(report.CompactRevision.Number)}");
+        data.Fact("keys", $"{report.Keys}, {report.Records} records");
+        data.Fact("bytes", $"{report.Bytes}");
         data.Fact("hash", report.Hash);
         if (report.KeyId is not null)
         {
             data.Fact("key id", report.KeyId);
         }
 
-        data.Fact(
-            "source",
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{member} of cluster {report.ClusterId:x}, entry {report.Index} of term {report.Term}"
-            )
-        );
+        data.Fact("source", $"{member} of cluster {report.ClusterId:x}, entry {report.Index} of term {report.Term}");
     }
 
-    private static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
-
-    public static string Compaction(long revision) =>
-        revision < 0 ? "not compacted" : string.Create(CultureInfo.InvariantCulture, $"compacted {revision}");
+    public static string Compaction(long revision) => revision < 0 ? "not compacted" : $"compacted {revision}";
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Loom.Server.Cli.Members;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
@@ -36,19 +35,14 @@ internal static class RestoreCommand
         command.Arguments.Add(file);
         member.AddTo(command);
         BackupKeyOption key = new(command);
-        foreach (Option option in (Option[])[bump, compacted, dryRun])
-        {
-            command.Options.Add(option);
-        }
-
+        command.AddOptions(bump, compacted, dryRun);
         common.SetAction(command, async (parsed, session) =>
         {
             LoomOptions options = member.Read(parsed);
             options.BackupKeyFile = key.Path(parsed, session) ?? "";
             if (parsed.GetValue(compacted) && parsed.GetValue(bump) == 0)
             {
-                throw new CommandException(
-                    ExitCode.Usage,
+                throw CommandException.Usage(
                     "--mark-compacted goes with a raised revision, and --bump-revision is 0",
                     "leave one of the two out"
                 );
@@ -95,13 +89,7 @@ internal static class RestoreCommand
             return;
         }
 
-        data.Fact(
-            "backup",
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{report.Backup.Path}, revision {report.Backup.Revision}, hash {report.Backup.Hash}"
-            )
-        );
+        data.Fact("backup", $"{report.Backup.Path}, revision {report.Backup.Revision}, hash {report.Backup.Hash}");
         data.Fact("directory", report.DataDirectory);
         data.Fact(
             "member",
@@ -109,14 +97,8 @@ internal static class RestoreCommand
         );
         data.Fact(
             "revision",
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
-            )
+            $"{report.Revision}, {BackupText.Compaction(report.CompactRevision.Number)}, epoch {report.Epoch}"
         );
-        data.Fact(
-            "keys",
-            string.Create(CultureInfo.InvariantCulture, $"{report.Backup.Keys}, {report.Records} records")
-        );
+        data.Fact("keys", $"{report.Backup.Keys}, {report.Records} records");
     }
 }

@@ -46,8 +46,7 @@ internal static class SaveCommand
     {
         if (session.Context.IsTerminal)
         {
-            throw new CommandException(
-                ExitCode.Usage,
+            throw CommandException.Usage(
                 "a backup is not written to a terminal",
                 "name a file, or send standard output to another program"
             );
@@ -57,8 +56,7 @@ internal static class SaveCommand
         LoomBackupReport report = await LoomBackup.CopyAsync(source, output, keys, session.CancellationToken);
         if (session.Context.IsOutputClosed())
         {
-            throw new CommandException(
-                ExitCode.Failure,
+            throw CommandException.Failure(
                 "the program that read the backup has ended, so it may lack a part",
                 "see why that program ended, and save the backup again"
             );

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Raft.Platform;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 
@@ -11,25 +12,13 @@ namespace Loom.Server.Cli.Backups;
 /// linearizable read on the same member: then everything that was acknowledged until now is in it. Without a quorum the
 /// backup is taken all the same, with a note: it may be the only one there will be.
 /// </summary>
-internal sealed class SnapshotSource(CommandSession session) : Stream
+internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
 {
     private AsyncServerStreamingCall<SnapshotResponse>? call;
     private ReadOnlyMemory<byte> blob;
     private long received;
 
     public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
-    public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
@@ -64,16 +53,6 @@ internal sealed class SnapshotSource(CommandSession session) : Stream
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Flush() { }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -86,8 +86,7 @@ internal static class DebugCommand
     private static string Existing(string directory) =>
         Directory.Exists(directory)
             ? Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory))
-            : throw new CommandException(
-                ExitCode.Failure,
+            : throw CommandException.Failure(
                 $"there is no directory {directory}; nothing was collected",
                 "name the --data-dir of a stopped member; to name the archive, write --file FILE"
             );
@@ -96,8 +95,7 @@ internal static class DebugCommand
     {
         if (!replace && File.Exists(path))
         {
-            throw new CommandException(
-                ExitCode.Failure,
+            throw CommandException.Failure(
                 $"{path} exists; nothing was collected",
                 "name another file with --file, or replace it with --force"
             );
@@ -107,8 +105,7 @@ internal static class DebugCommand
         {
             if (stopped.Contains(at) || DirectoryReport.IsDataDirectory(at))
             {
-                throw new CommandException(
-                    ExitCode.Failure,
+                throw CommandException.Failure(
                     $"the archive would lie in the data directory {at}; nothing was collected",
                     "name a file outside of it with --file"
                 );

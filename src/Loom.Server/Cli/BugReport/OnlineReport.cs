@@ -12,7 +12,7 @@ namespace Loom.Server.Cli.BugReport;
 internal static class OnlineReport
 {
     /// <returns>False: the archive has only the report of the doctor, which says why.</returns>
-    /// <exception cref="CommandException">No endpoint answers, or the caller is refused.</exception>
+    /// <exception cref="CommandException">No endpoint responds, or the caller is refused.</exception>
     public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
     {
         using DoctorClient doctor = new(session, wait);
@@ -20,8 +20,7 @@ internal static class OnlineReport
         DoctorReport report = new(seen, Diagnosis.Of(seen));
         if (report.Exit == ExitCode.Unreachable)
         {
-            throw new CommandException(
-                ExitCode.Unreachable,
+            throw CommandException.Unreachable(
                 $"nothing was collected: {seen.Endpoints[0].Problem}",
                 "name a member that runs with --endpoints, or name stopped data directories: loom debug collect DIR"
             );
@@ -71,7 +70,7 @@ internal static class OnlineReport
     {
         if (member.Facts is not { } facts)
         {
-            archive.Miss($"status, settings, metrics and events of {member.Name}", member.Problem ?? "no answer");
+            archive.Miss($"status, settings, metrics and events of {member.Name}", member.Problem ?? "no response");
             return;
         }
 
@@ -96,7 +95,7 @@ internal static class OnlineReport
                 $"metrics of {member.Name}",
                 member is { Port: null, ClientUrls.Count: 0 }
                     ? "it has no client port"
-                    : metrics?.Problem ?? "no answer"
+                    : metrics?.Problem ?? "no response"
             );
         }
     }

@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
 using Loom.Server.Cli.Output;
+using Loom.Store.Backups;
 
 namespace Loom.Server.Cli.BugReport;
 
@@ -47,16 +48,10 @@ internal sealed class ReportArchive(DateTimeOffset now)
     /// <summary>Writes a .tar.gz that only its owner may read. A failure leaves no half of it.</summary>
     public void Save(string path, bool replace)
     {
-        FileStreamOptions options = new() { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = Private;
-        }
-
         string unfinished = $"{path}.{Path.GetRandomFileName()}";
         try
         {
-            using (FileStream file = new(unfinished, options))
+            using (FileStream file = BackupFile.CreatePrivate(unfinished))
             {
                 Write(file);
             }

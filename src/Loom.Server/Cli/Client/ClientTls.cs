@@ -3,7 +3,6 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Loom.Raft;
 using Loom.Raft.Tls;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;
 
@@ -11,30 +10,18 @@ namespace Loom.Server.Cli.Client;
 /// TLS of the command line as a client, with etcdctl's options. Any of them makes "host:port" mean https, as etcdctl
 /// reads it; without any, a https endpoint is checked against the machine's CAs.
 /// </summary>
-internal sealed class ClientTls
+internal sealed class ClientTls(
+    X509Certificate2Collection? authorities,
+    SslStreamCertificateContext? certificate,
+    TlsOptions options,
+    bool isAsked
+)
 {
-    private readonly X509Certificate2Collection? authorities;
-    private readonly SslStreamCertificateContext? certificate;
-    private readonly TlsOptions options;
-
-    private ClientTls(
-        X509Certificate2Collection? authorities,
-        SslStreamCertificateContext? certificate,
-        TlsOptions options,
-        bool isAsked
-    )
-    {
-        this.authorities = authorities;
-        this.certificate = certificate;
-        this.options = options;
-        IsAsked = isAsked;
-    }
-
     /// <summary>Nothing was given.</summary>
     public static ClientTls Default { get; } = new(null, null, new TlsOptions(), isAsked: false);
 
     /// <summary>An endpoint without a scheme is https.</summary>
-    public bool IsAsked { get; }
+    public bool IsAsked { get; } = isAsked;
 
     /// <param name="cacert">Empty: the machine's.</param>
     /// <param name="cert">Empty: none is shown.</param>
@@ -45,8 +32,7 @@ internal sealed class ClientTls
     {
         if (cert.Length > 0 != key.Length > 0)
         {
-            throw new CommandException(
-                ExitCode.Usage,
+            throw CommandException.Usage(
                 cert.Length > 0 ? "--cert is given without --key" : "--key is given without --cert",
                 "name both: the certificate and its private key"
             );
@@ -72,7 +58,7 @@ internal sealed class ClientTls
         }
         catch (TlsFileException exception)
         {
-            throw new CommandException(ExitCode.Usage, exception.Message, exception.Fix);
+            throw CommandException.Usage(exception.Message, exception.Fix);
         }
     }
 

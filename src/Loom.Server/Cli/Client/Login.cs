@@ -27,14 +27,13 @@ internal sealed class Login(string user, string password)
         {
             return password.Length == 0
                 ? null
-                : throw new CommandException(ExitCode.Usage, "a password is given, and no user", "write --user NAME");
+                : throw CommandException.Usage("a password is given, and no user", "write --user NAME");
         }
 
         int colon = user.IndexOf(':', StringComparison.Ordinal);
         if (colon >= 0 && password.Length > 0)
         {
-            throw new CommandException(
-                ExitCode.Usage,
+            throw CommandException.Usage(
                 "two passwords are given, one with --user and one with --password",
                 "leave one of them out"
             );
@@ -42,7 +41,7 @@ internal sealed class Login(string user, string password)
 
         if (colon == 0)
         {
-            throw new CommandException(ExitCode.Usage, "--user has no name", "write --user NAME:PASSWORD");
+            throw CommandException.Usage("--user has no name", "write --user NAME:PASSWORD");
         }
 
         return colon > 0 ? new Login(user[..colon], user[(colon + 1)..])
@@ -50,8 +49,7 @@ internal sealed class Login(string user, string password)
             : new Login(
                 user,
                 ask($"Password of {user}: ")
-                    ?? throw new CommandException(
-                        ExitCode.Usage,
+                    ?? throw CommandException.Usage(
                         $"no password is given for {user}",
                         "write --user NAME:PASSWORD, or --password, or set LOOM_PASSWORD; on a terminal it is asked for"
                     )

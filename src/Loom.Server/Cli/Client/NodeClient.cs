@@ -48,8 +48,8 @@ internal sealed class NodeClient : IDisposable
 
     public IReadOnlyList<string> Endpoints => [.. channels.Select(c => c.Endpoint)];
 
-    /// <summary>The endpoint that answered last.</summary>
-    public string? Answered { get; private set; }
+    /// <summary>The endpoint that responded last.</summary>
+    public string? LastEndpoint { get; private set; }
 
     /// <summary>"host:port", or a URL; several with commas.</summary>
     public static IReadOnlyList<string> ParseEndpoints(string text)
@@ -57,7 +57,7 @@ internal sealed class NodeClient : IDisposable
         string[] parts = text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         if (parts.Length == 0)
         {
-            throw new CommandException(ExitCode.Usage, "no endpoint is given", "write --endpoints host:port,host:port");
+            throw CommandException.Usage("no endpoint is given", "write --endpoints host:port,host:port");
         }
 
         foreach (string part in parts)
@@ -68,8 +68,7 @@ internal sealed class NodeClient : IDisposable
                 || uri.AbsolutePath != "/"
             )
             {
-                throw new CommandException(
-                    ExitCode.Usage,
+                throw CommandException.Usage(
                     $"'{part}' is not an endpoint",
                     "write host:port, http://host:port or https://host:port"
                 );
@@ -88,7 +87,7 @@ internal sealed class NodeClient : IDisposable
     /// </summary>
     public bool MayFollow(string url) =>
         Uri.TryCreate(Address(url, Tls), UriKind.Absolute, out Uri? address)
-        && (address.Scheme == "https" || (address.Scheme == "http" && (login is null || !IsSecure(Answered!))));
+        && (address.Scheme == "https" || (address.Scheme == "http" && (login is null || !IsSecure(LastEndpoint!))));
 
     /// <summary>The token has expired: the next call gets a new one.</summary>
     public void ForgetToken() => login?.Forget();
@@ -106,7 +105,7 @@ internal sealed class NodeClient : IDisposable
         ReadAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options));
 
     /// <summary>
-    /// Begins a stream, on the endpoint that answered the last call where there was one. The time-out is for each
+    /// Begins a stream, on the endpoint that responded to the last call where there was one. The time-out is for each
     /// message (<see cref="NextAsync"/>): a stream that takes long as a whole is no error.
     /// </summary>
     public async Task<AsyncServerStreamingCall<T>> StreamAsync<T>(
@@ -114,7 +113,7 @@ internal sealed class NodeClient : IDisposable
     )
     {
         CommandException? unreachable = null;
-        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(Answered))
+        await foreach ((string endpoint, GrpcChannel channel) in InTurnAsync(LastEndpoint))
         {
             AsyncServerStreamingCall<T>? begun = null;
             try
@@ -124,7 +123,7 @@ internal sealed class NodeClient : IDisposable
                     new CallOptions(cancellationToken: cancellationToken)
                 );
                 _ = await begun.ResponseHeadersAsync.WaitAsync(timeout, cancellationToken);
-                Answered = endpoint;
+                LastEndpoint = endpoint;
                 return begun;
             }
             catch (Exception exception) when (exception is RpcException or TimeoutException or CommandException)
@@ -155,7 +154,7 @@ internal sealed class NodeClient : IDisposable
         }
         catch (Exception exception) when (exception is RpcException or TimeoutException)
         {
-            throw Translate(exception, Answered!);
+            throw Translate(exception, LastEndpoint!);
         }
     }
 
@@ -242,7 +241,7 @@ internal sealed class NodeClient : IDisposable
                 }
 
                 T response = await SendAsync(call, channel, endpoint, write);
-                Answered = endpoint;
+                LastEndpoint = endpoint;
                 return response;
             }
             catch (RpcException exception) when (cancellationToken.IsCancellationRequested)
@@ -275,11 +274,7 @@ internal sealed class NodeClient : IDisposable
 
         throw channels.Count == 1
             ? unreachable!
-            : new CommandException(
-                ExitCode.Unreachable,
-                $"none of {string.Join(", ", Endpoints)} can be reached",
-                unreachable!.Fix
-            );
+            : CommandException.Unreachable($"none of {string.Join(", ", Endpoints)} can be reached", unreachable!.Fix);
     }
 
     private async Task<T> SendAsync<T>(
@@ -304,17 +299,17 @@ internal sealed class NodeClient : IDisposable
         }
     }
 
-    /// <summary>The endpoint that answered last, then the others. A silent one may only be busy: it comes at the end.</summary>
+    /// <summary>The endpoint that responded last, then the others. A silent one may only be busy: it comes at the end.</summary>
     private async IAsyncEnumerable<(string Endpoint, GrpcChannel Channel)> InTurnAsync(string? only)
     {
         (string Endpoint, GrpcChannel Channel)[] all =
         [
-            .. channels.Where(c => only is null || c.Endpoint == only).OrderBy(c => c.Endpoint != Answered),
+            .. channels.Where(c => only is null || c.Endpoint == only).OrderBy(c => c.Endpoint != LastEndpoint),
         ];
         List<(string, GrpcChannel)> silent = [];
         foreach ((string Endpoint, GrpcChannel Channel) next in all)
         {
-            if (next != all[^1] && next.Endpoint != Answered && await IsSilentAsync(next.Channel))
+            if (next != all[^1] && next.Endpoint != LastEndpoint && await IsSilentAsync(next.Channel))
             {
                 silent.Add(next);
             }
@@ -365,7 +360,7 @@ internal sealed class NodeClient : IDisposable
     /// <exception cref="CommandException">It is not.</exception>
     private async Task KnockAsync(GrpcChannel channel, string endpoint)
     {
-        if (Answered == endpoint)
+        if (LastEndpoint == endpoint)
         {
             return;
         }

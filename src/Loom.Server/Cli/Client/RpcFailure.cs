@@ -15,45 +15,40 @@ internal static class RpcFailure
     /// Nothing was sent: the next endpoint may be tried, a write too. Only errors that a connection gives while it is
     /// made count.
     /// </summary>
-    public static bool NeverConnected(RpcException exception)
-    {
-        for (Exception? inner = exception.Status.DebugException; inner is not null; inner = inner.InnerException)
-        {
-            bool connecting = inner switch
-            {
-                HttpRequestException http => http.HttpRequestError
-                    is HttpRequestError.ConnectionError
-                        or HttpRequestError.NameResolutionError,
-                SocketException socket => socket.SocketErrorCode
-                    is SocketError.ConnectionRefused
-                        or SocketError.HostNotFound
-                        or SocketError.TryAgain
-                        or SocketError.NoData
-                        or SocketError.HostUnreachable
-                        or SocketError.NetworkUnreachable,
-                _ => false,
-            };
-            if (connecting)
-            {
-                return true;
-            }
-        }
-
-        return IsConnectTimeout(exception);
-    }
+    public static bool NeverConnected(RpcException exception) =>
+        IsConnectTimeout(exception)
+        || Causes(exception)
+            .Any(inner =>
+                inner switch
+                {
+                    HttpRequestException http => http.HttpRequestError
+                        is HttpRequestError.ConnectionError
+                            or HttpRequestError.NameResolutionError,
+                    SocketException socket => socket.SocketErrorCode
+                        is SocketError.ConnectionRefused
+                            or SocketError.HostNotFound
+                            or SocketError.TryAgain
+                            or SocketError.NoData
+                            or SocketError.HostUnreachable
+                            or SocketError.NetworkUnreachable,
+                    _ => false,
+                }
+            );
 
     /// <summary>The connect time-out of SocketsHttpHandler has no code of its own.</summary>
-    public static bool IsConnectTimeout(RpcException exception)
+    public static bool IsConnectTimeout(RpcException exception) =>
+        Causes(exception)
+            .Any(inner =>
+                inner is TimeoutException && inner.Message.Contains("ConnectTimeout", StringComparison.Ordinal)
+            );
+
+    /// <summary>What failed below gRPC, the outermost exception first.</summary>
+    public static IEnumerable<Exception> Causes(RpcException exception)
     {
         for (Exception? inner = exception.Status.DebugException; inner is not null; inner = inner.InnerException)
         {
-            if (inner is TimeoutException && inner.Message.Contains("ConnectTimeout", StringComparison.Ordinal))
-            {
-                return true;
-            }
+            yield return inner;
         }
-
-        return false;
     }
 
     /// <summary>The member stops or was removed, and has changed nothing: the next endpoint may be tried.</summary>
@@ -107,8 +102,7 @@ internal static class RpcFailure
 
         if (NeverConnected(exception))
         {
-            return new CommandException(
-                ExitCode.Unreachable,
+            return CommandException.Unreachable(
                 $"{endpoint} cannot be reached",
                 "start a node with: loom serve, or name another with --endpoints host:port (or LOOM_ENDPOINTS)"
             );
@@ -150,9 +144,9 @@ internal static class RpcFailure
     private static string WithoutDetail(StatusCode status, string endpoint) =>
         status switch
         {
-            StatusCode.DeadlineExceeded => $"{endpoint} gave no answer in time (--timeout)",
+            StatusCode.DeadlineExceeded => $"{endpoint} gave no response in time (--timeout)",
             StatusCode.Cancelled => $"the call to {endpoint} was cancelled",
-            _ => $"{endpoint} answered {status}",
+            _ => $"{endpoint} responded with {status}",
         };
 
     private static string WithoutCode(string text, string? code) =>

@@ -1,6 +1,5 @@
 using System.Security.Authentication;
 using Grpc.Core;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;
 
@@ -30,7 +29,7 @@ internal static class TlsFailure
     /// <param name="endpoint">As the user wrote it.</param>
     public static CommandException? Translate(RpcException exception, bool write, string endpoint)
     {
-        for (Exception? inner = exception.Status.DebugException; inner is not null; inner = inner.InnerException)
+        foreach (Exception inner in RpcFailure.Causes(exception))
         {
             if (
                 Array.Find(Refusals, text =>
@@ -39,8 +38,7 @@ internal static class TlsFailure
                 { } refusal
             )
             {
-                return new CommandException(
-                    ExitCode.Unreachable,
+                return CommandException.Unreachable(
                     $"{endpoint} refused this client's certificate ({refusal})",
                     "name one that its CA signed with --cert and --key"
                 );
@@ -58,32 +56,28 @@ internal static class TlsFailure
             return Ended(endpoint);
         }
 
-        for (Exception? inner = exception.Status.DebugException; inner is not null; inner = inner.InnerException)
+        foreach (Exception inner in RpcFailure.Causes(exception))
         {
             switch (inner)
             {
                 case WrongHostException:
-                    return new CommandException(
-                        ExitCode.Unreachable,
+                    return CommandException.Unreachable(
                         $"{endpoint}: {inner.Message}",
                         "name the member by a host that its certificate holds; for a try: --insecure-skip-tls-verify"
                     );
                 case AuthenticationException when inner.Message.Contains("frame", StringComparison.Ordinal):
-                    return new CommandException(
-                        ExitCode.Unreachable,
+                    return CommandException.Unreachable(
                         $"{endpoint} does not speak TLS",
                         "write http:// before it, and leave --cacert, --cert and --key out"
                     );
                 case AuthenticationException:
-                    return new CommandException(
-                        ExitCode.Unreachable,
+                    return CommandException.Unreachable(
                         $"{endpoint}: {inner.Message}",
                         "name the CA that signed it with --cacert FILE; for a try: --insecure-skip-tls-verify"
                     );
                 case HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
                     when inner.InnerException is IOException broken:
-                    return new CommandException(
-                        ExitCode.Unreachable,
+                    return CommandException.Unreachable(
                         $"{endpoint} ended the TLS handshake: {broken.Message}",
                         "its log says why"
                     );
@@ -103,9 +97,8 @@ internal static class TlsFailure
     }
 
     private static CommandException Ended(string endpoint) =>
-        new(
-            ExitCode.Unreachable,
-            $"{endpoint} ended the connection before it answered",
+        CommandException.Unreachable(
+            $"{endpoint} ended the connection before it responded",
             "name the port for clients, usually 2379, and not that for members; if it speaks TLS, write https:// before it; if it asks for a certificate, name one that its CA signed with --cert and --key"
         );
 }

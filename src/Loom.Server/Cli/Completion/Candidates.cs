@@ -5,7 +5,7 @@ using Loom.Server.Configuration;
 namespace Loom.Server.Cli.Completion;
 
 /// <summary>
-/// Answers <c>loom __complete WORD...</c>: what the last word may become, one <c>word TAB description</c> a line.
+/// Handles <c>loom __complete WORD...</c>: what the last word may become, one <c>word TAB description</c> a line.
 /// It never asks a member, so the Tab key never waits for a network.
 /// </summary>
 internal static class Candidates

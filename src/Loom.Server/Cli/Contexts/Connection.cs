@@ -1,5 +1,4 @@
 using Loom.Server.Cli.Client;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Contexts;
 
@@ -66,8 +65,7 @@ internal sealed record Connection
         );
         string? foreign = all.Urls.Except(own, StringComparer.OrdinalIgnoreCase).FirstOrDefault();
         return foreign is not null && all.HasPassword && !HasPassword
-            ? throw new CommandException(
-                ExitCode.Usage,
+            ? throw CommandException.Usage(
                 $"{foreign} is no endpoint of the context, so the context's password was not sent there",
                 "give the password with --password, or leave the context out (--context, LOOM_CONTEXT)"
             )

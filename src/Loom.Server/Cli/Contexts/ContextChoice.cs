@@ -1,6 +1,5 @@
 using System.Collections;
 using Loom.Server.Configuration;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Contexts;
 
@@ -53,8 +52,7 @@ internal static class ContextChoice
 
         string? variable = Text(environment["LOOM_CONTEXT"]);
         return variable is not null && flags.Endpoints is null && Text(environment["LOOM_ENDPOINTS"]) is not null
-            ? throw new CommandException(
-                ExitCode.Usage,
+            ? throw CommandException.Usage(
                 "LOOM_CONTEXT and LOOM_ENDPOINTS are both set, and may name different clusters",
                 "unset one of them, or write --context NAME"
             )

@@ -54,8 +54,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
                 list.Contexts[added] =
                     parsed.GetValue(force) || !list.Contexts.ContainsKey(added)
                         ? connection
-                        : throw new CommandException(
-                            ExitCode.Failure,
+                        : throw CommandException.Failure(
                             $"the context '{added}' exists already",
                             "write --force to replace it"
                         )
@@ -81,7 +80,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             string? chosen = parsed.GetValue(name);
             if (chosen is null != parsed.GetValue(none))
             {
-                throw new CommandException(ExitCode.Usage, "use needs a name or --none", "write one of the two");
+                throw CommandException.Usage("use needs a name or --none", "write one of the two");
             }
 
             await file.ChangeAsync(list =>
@@ -188,8 +187,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
         && char.IsAsciiLetterOrDigit(name[0])
         && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
             ? name
-            : throw new CommandException(
-                ExitCode.Usage,
+            : throw CommandException.Usage(
                 $"'{name}' cannot be the name of a context",
                 $"write up to {MaxNameLength} letters, digits, and . _ -, such as prod-eu"
             );

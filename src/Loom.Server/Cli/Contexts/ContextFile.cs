@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Text.Json;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Contexts;
 
@@ -40,8 +39,7 @@ internal sealed class ContextFile(IDictionary environment)
             UnixFileMode forbidden =
                 OthersWrite | (list.Contexts.Values.Any(c => c.Password is not null) ? OthersRead : 0);
             return !OperatingSystem.IsWindows() && (File.GetUnixFileMode(file.SafeFileHandle) & forbidden) != 0
-                ? throw new CommandException(
-                    ExitCode.Failure,
+                ? throw CommandException.Failure(
                     $"other users can change {Location}, or read a password in it",
                     $"check its content, then run: chmod 600 {Location}"
                 )
@@ -63,8 +61,7 @@ internal sealed class ContextFile(IDictionary environment)
         LocalFiles.RunAsync(async () =>
         {
             string path = Location
-                ?? throw new CommandException(
-                    ExitCode.Failure,
+                ?? throw CommandException.Failure(
                     "there is no folder for the contexts",
                     "set HOME or XDG_CONFIG_HOME to an absolute path"
                 );
@@ -128,5 +125,8 @@ internal sealed class ContextFile(IDictionary environment)
     }
 
     private CommandException Unusable(string why) =>
-        new(ExitCode.Failure, $"{Location} cannot be used: {why}", "repair or remove the file, or write --endpoints");
+        CommandException.Failure(
+            $"{Location} cannot be used: {why}",
+            "repair or remove the file, or write --endpoints"
+        );
 }

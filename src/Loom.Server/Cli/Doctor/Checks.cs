@@ -9,7 +9,7 @@ internal static class Checks
     public static readonly Check EndpointDown = Add(
         "endpoint-down",
         "An endpoint gives no response",
-        "The doctor could not ask an address of --endpoints. It is critical when no endpoint answers.",
+        "The doctor could not ask an address of --endpoints. It is critical when no endpoint responds.",
         "Check the address, and that the node runs. Name other members too: --endpoints host:port,host:port. On a slow link, raise --wait."
     );
 
@@ -65,7 +65,7 @@ internal static class Checks
     public static readonly Check NotExamined = Add(
         "not-examined",
         "A member runs, and gave no facts",
-        "Other members hear it, but it did not answer the doctor. It is very busy, far away, of an older version, or cut off from the asked member.",
+        "Other members hear it, but it did not respond to the doctor. It is very busy, far away, of an older version, or cut off from the asked member.",
         "Run the doctor again with a longer --wait, or add the member's own address to --endpoints. Upgrade a member of an older version."
     );
 
@@ -141,7 +141,7 @@ internal static class Checks
 
     public static readonly Check DiskUnreadable = Add(
         "disk-unreadable",
-        "A file system does not answer",
+        "A file system does not respond",
         "The member could not learn the free space of its data directory.",
         "Check that the data directory exists and is mounted. Read the kernel's log for errors of the disk."
     );

@@ -60,7 +60,7 @@ internal static class Diagnosis
             .. seen
                 .Endpoints.Where(endpoint => endpoint.ClusterId is not null)
                 .GroupBy(endpoint => endpoint.ClusterId)
-                .Select(same => $"Cluster {same.Key} answers at {Words.List(same.Select(one => one.Address))}."),
+                .Select(same => $"Cluster {same.Key} responds at {Words.List(same.Select(one => one.Address))}."),
         ];
         if (clusters.Length > 1)
         {

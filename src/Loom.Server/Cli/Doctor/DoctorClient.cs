@@ -6,7 +6,7 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Doctor;
 
 /// <summary>
-/// Gets the observations. All endpoints are greeted at once, so a frozen one delays nothing. The first that answers gathers
+/// Gets the observations. All endpoints are greeted at once, so a frozen one delays nothing. The first that responds gathers
 /// the facts of all members. Another one is asked only for members that the first could not reach.
 /// </summary>
 /// <param name="session">Its endpoints and its user.</param>
@@ -49,7 +49,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     }
 
     /// <summary>Metrics and events, from the endpoint that gathered the facts.</summary>
-    /// <exception cref="CommandException">It does not answer any more.</exception>
+    /// <exception cref="CommandException">It does not respond any more.</exception>
     public Task<CollectResponse> CollectAsync() =>
         gatherer!.Client.ReadAsync(
             (invoker, call) =>
@@ -82,7 +82,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         {
             Visit visit = await greeting;
             if (
-                visit.Facts.State == EndpointState.Answers
+                visit.Facts.State == EndpointState.Responds
                 && Adds(visit, cluster)
                 && await ExamineAsync(visit) is { } more
             )
@@ -117,7 +117,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
             visit.MemberId = $"{greeting.MemberId:x}";
             visit.Facts = new EndpointReport(
                 visit.Facts.Address,
-                greeting.HasData ? EndpointState.Answers : EndpointState.HasNoData,
+                greeting.HasData ? EndpointState.Responds : EndpointState.HasNoData,
                 greeting.ClusterId == 0 ? null : $"{greeting.ClusterId:x}",
                 greeting.Problem.Length > 0 ? greeting.Problem : null
             );
@@ -142,8 +142,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
                     )
             );
             return ReportJson.Read(response.Facts.Span, ReportJson.Default.ClusterReport)
-                ?? throw new CommandException(
-                    ExitCode.Failure,
+                ?? throw CommandException.Failure(
                     $"{visit.Facts.Address} gave facts that this version of loom cannot read",
                     "run the doctor with the version of loom that the node has"
                 );
@@ -160,8 +159,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         string address = visit.Facts.Address;
         if (failure.IsUnimplemented)
         {
-            failure = new CommandException(
-                ExitCode.Failure,
+            failure = CommandException.Failure(
                 $"{address} is no Loom node, or its version has no doctor",
                 "name a newer member with --endpoints, or use: loom status"
             );
@@ -170,7 +168,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         // These are about the caller or the node's version. They say nothing of the cluster's health.
         visit.Refusal = failure.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum ? null : failure;
         string problem =
-            failure.IsTimeout ? $"{address} gave no answer within {Words.Time(wait.TotalMilliseconds)}"
+            failure.IsTimeout ? $"{address} gave no response within {Words.Time(wait.TotalMilliseconds)}"
             : failure.Message.Contains(address, StringComparison.Ordinal) ? failure.Message
             : $"{address}: {failure.Message}";
         visit.Facts = visit.Facts with

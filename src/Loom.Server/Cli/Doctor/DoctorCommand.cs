@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Loom.Server.Errors;
 using Loom.Store.Inspection;
 using Loom.Store.Options;
 
@@ -20,8 +19,7 @@ internal static class DoctorCommand
             "doctor",
             "Examine disks, clocks, links, limits and certificates of all members; exit code 8 for a warning, 9 for a critical finding"
         );
-        command.Options.Add(wait);
-        command.Options.Add(ignore);
+        command.AddOptions(wait, ignore);
         common.SetAction(command, async (parsed, session) =>
         {
             Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
@@ -39,17 +37,13 @@ internal static class DoctorCommand
         {
             HelpName = "duration",
             DefaultValueFactory = _ => GoDuration.Write(usual),
-            Description = "how long an endpoint or a member may take to answer, 100ms to 15s",
+            Description = "how long an endpoint or a member may take to respond, 100ms to 15s",
         };
 
     public static TimeSpan ReadWait(string text) =>
         GoDuration.Parse(text) is { } wait && wait >= DoctorRpc.ShortestWait && wait <= DoctorRpc.LongestWait
             ? wait
-            : throw new CommandException(
-                ExitCode.Usage,
-                $"--wait is '{text}'",
-                "write a duration from 100ms to 15s, such as 5s"
-            );
+            : throw CommandException.Usage($"--wait is '{text}'", "write a duration from 100ms to 15s, such as 5s");
 
     private static Check[] Ignored(string[] lists) =>
         [
@@ -61,8 +55,7 @@ internal static class DoctorCommand
         ];
 
     private static CommandException Unknown(string code) =>
-        new(
-            ExitCode.Usage,
+        CommandException.Usage(
             $"the doctor has no code '{code}'",
             Spelling.Nearest(code, Checks.All.Select(check => check.Code)) is { } near
                 ? $"did you mean {near}?"

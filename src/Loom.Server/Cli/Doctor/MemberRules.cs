@@ -41,7 +41,7 @@ internal static class MemberRules
 
             bool isCritical = isNextFatal && ClusterView.IsVoter(member);
             string seen =
-                $"{member.Name} ({member.Role} in {member.Datacenter}) answers no examined member. {Words.Sentence(member.Problem)}";
+                $"{member.Name} ({member.Role} in {member.Datacenter}) responds to no examined member. {Words.Sentence(member.Problem)}";
             if (cluster.IsMinority)
             {
                 yield return Checks.MemberUnknown.Warning(seen, member.Name);

@@ -21,12 +21,12 @@ internal sealed record EndpointReport(
 
 internal enum EndpointState
 {
-    Answers,
+    Responds,
     Down,
 
-    /// <summary>It answers, and cannot gather facts until it has data.</summary>
+    /// <summary>It responds, and cannot gather facts until it has data.</summary>
     HasNoData,
 
-    /// <summary>It answers, and the login failed for lack of a quorum.</summary>
+    /// <summary>It responds, and the login failed for lack of a quorum.</summary>
     CannotLogIn,
 }

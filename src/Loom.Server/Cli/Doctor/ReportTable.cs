@@ -30,7 +30,7 @@ internal static class ReportTable
         if (member.Facts is not { } facts)
         {
             string state =
-                !cluster.Down.Contains(member) ? "no answer"
+                !cluster.Down.Contains(member) ? "no response"
                 : cluster.IsMinority ? "unknown"
                 : "down";
             return [member.Datacenter, member.Name, state, .. Enumerable.Repeat(Unknown, Headers.Length - 3)];

@@ -30,6 +30,5 @@ internal static class Words
         return string.Create(CultureInfo.InvariantCulture, $"{Math.Abs(milliseconds) / unit:0.#} {name}");
     }
 
-    public static string Count(long count, string noun) =>
-        string.Create(CultureInfo.InvariantCulture, $"{count} {noun}{(count == 1 ? "" : "s")}");
+    public static string Count(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
 }

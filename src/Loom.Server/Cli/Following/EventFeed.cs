@@ -74,8 +74,7 @@ internal sealed class EventFeed(Failover members, WatchCreateRequest request) : 
             WatchResponse created = await CreateAsync(opened).WaitAsync(members.Timeout, options.CancellationToken);
             if ((cluster ??= created.Header.ClusterId) != created.Header.ClusterId)
             {
-                throw new CommandException(
-                    ExitCode.Failure,
+                throw CommandException.Failure(
                     $"{members.Endpoint} belongs to another cluster than the member at which the watch began",
                     "name only members of one cluster; after a restore, read the keys again and start a new watch"
                 );

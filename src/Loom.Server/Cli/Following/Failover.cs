@@ -20,14 +20,14 @@ internal sealed class Failover(NodeClient client) : IDisposable
 
     private GrpcChannel? channel;
     private int at;
-    private bool wasAnswered;
+    private bool hadResponse;
 
     public string Endpoint => client.Endpoints[at];
 
     /// <summary>How long one call may take: <c>--timeout</c>.</summary>
     public TimeSpan Timeout => client.Timeout;
 
-    public Failover Fork() => new(client) { at = at, wasAnswered = wasAnswered };
+    public Failover Fork() => new(client) { at = at, hadResponse = hadResponse };
 
     public Task<T> CallAsync<T>(
         Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call,
@@ -73,14 +73,13 @@ internal sealed class Failover(NodeClient client) : IDisposable
             }
 
             TimeSpan limit =
-                wasAnswered ? retryFor
+                hadResponse ? retryFor
                 : worst!.ExitCode == ExitCode.Unreachable ? TimeSpan.Zero
                 : Timeout;
             if (Since(began) >= limit)
             {
                 throw worst!.ExitCode == ExitCode.Unreachable && client.Endpoints.Count > 1
-                    ? new CommandException(
-                        ExitCode.Unreachable,
+                    ? CommandException.Unreachable(
                         $"none of {string.Join(", ", client.Endpoints)} can be reached",
                         worst.Fix
                     )
@@ -149,12 +148,12 @@ internal sealed class Failover(NodeClient client) : IDisposable
     )
     {
         // A command that has lost its member must find the next one before its lease ends.
-        bool hurries = wasAnswered && client.Endpoints.Count > 1 && limit > QuickConnect;
+        bool hurries = hadResponse && client.Endpoints.Count > 1 && limit > QuickConnect;
         channel ??= NodeClient.Open(Endpoint, client.Tls, hurries ? QuickConnect : limit, pings: true);
         CallOptions Options() => new(deadline: DateTime.UtcNow + limit, cancellationToken: cancellationToken);
         CallInvoker invoker = await client.InvokerAsync(channel, Endpoint, Options());
         T response = await attempt(invoker, Options());
-        wasAnswered = true;
+        hadResponse = true;
         return response;
     }
 }

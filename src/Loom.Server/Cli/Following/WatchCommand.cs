@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Output;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;
@@ -30,11 +31,7 @@ internal sealed class WatchCommand
         Command command = new("watch", "Show each change of a key or a range, or run a command for it");
         watch.range.AddTo(command);
         watch.trailing.AddTo(command);
-        foreach (Option option in (Option[])[watch.revision, watch.previous, watch.count, watch.retryFor])
-        {
-            command.Options.Add(option);
-        }
-
+        command.AddOptions(watch.revision, watch.previous, watch.count, watch.retryFor);
         common.SetAction(command, watch.RunAsync);
         return command;
     }
@@ -105,7 +102,7 @@ internal sealed class WatchCommand
             throw new CommandException(
                 lost.ExitCode,
                 lost.Message,
-                $"when a member answers again, continue with --rev {feed.Next}",
+                $"when a member responds again, continue with --rev {feed.Next}",
                 lost.Code
             );
         }

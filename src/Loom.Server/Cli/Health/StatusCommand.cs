@@ -44,8 +44,7 @@ internal static class StatusCommand
         }
         catch (CommandException exception) when (exception.IsUnimplemented)
         {
-            throw new CommandException(
-                ExitCode.Failure,
+            throw CommandException.Failure(
                 "this server speaks etcd's API but is no Loom node",
                 "use: etcdctl endpoint status"
             );
@@ -59,7 +58,7 @@ internal static class StatusCommand
         CommandSession session
     ) => member.Id == first.MemberId ? first : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session);
 
-    /// <summary>Tries the addresses of one member in turn. Null: that member answers at none.</summary>
+    /// <summary>Tries the addresses of one member in turn. Null: that member responds at none.</summary>
     internal static async Task<ClusterStatusResponse?> AskAsync(
         ulong member,
         ulong cluster,
@@ -76,7 +75,7 @@ internal static class StatusCommand
                     (invoker, call) => new Cluster.ClusterClient(invoker).StatusAsync(new(), call)
                 );
 
-                // Behind a wrong or shared address another member may answer: its figures are not this one's.
+                // Behind a wrong or shared address another member may respond: its figures are not this one's.
                 if (own.MemberId == member && own.ClusterId == cluster)
                 {
                     return own;
@@ -109,10 +108,7 @@ internal static class StatusCommand
             Array.ForEach(headline, session.Data.Line);
             string name = rows.FirstOrDefault(r => r.Member.Id == leader)?.Member.Name ?? "unknown";
             session.Data.Line(
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
-                )
+                $"cluster {newest.ClusterId:x}  seen by {newest.Name}  leader {name}  term {newest.Term}  revision {rows.Max(r => r.Own?.Revision ?? 0)}  epoch {rows.Max(r => r.Own?.Epoch ?? 0)}"
             );
         }
 
@@ -170,7 +166,7 @@ internal static class StatusCommand
             survey.HasQuorum ? survey.Placement
             : newest.FormationProblem.Length > 0 ? $"{newest.Name}: {newest.FormationProblem}."
             : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
-            : "No member that answered has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
+            : "No member that responded has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
         );
     }
 
@@ -257,7 +253,7 @@ internal static class StatusCommand
             null when survey.IsHeard(row) && row.Member.ClientUrls.Count == 0 => $"{row.Member.Role}, no client port",
             null when survey.IsHeard(row) && !row.Member.ClientUrls.Any(session.Client.MayFollow) =>
                 $"{row.Member.Role}, not asked without TLS",
-            null => $"{row.Member.Role}, no answer",
+            null => $"{row.Member.Role}, no response",
             { Failure.Length: > 0 } => "failed",
             _ when row.Member.Id == survey.Newest.LeaderId => "leader",
             { NoQuorum: true } => $"{row.Member.Role}, no quorum",

@@ -27,7 +27,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
 
     /// <summary>
     /// The voters that cannot be counted on: by the newest leader's word, or because neither this command nor any
-    /// member reaches them. Whether a client port answers says nothing of that.
+    /// member reaches them. Whether a client port responds says nothing of that.
     /// </summary>
     private ClusterMember[] Missing =>
         [
@@ -35,7 +35,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
                 .Select(row => row.Member),
         ];
 
-    /// <summary>By the word of those that answer.</summary>
+    /// <summary>By the word of those that respond.</summary>
     private CutLink[] Cuts =>
         [
             .. from own in Responses
@@ -88,7 +88,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
             }
         );
 
-    /// <summary>It answered, or another member gets its pings. A member that is embedded may have no client port.</summary>
+    /// <summary>It responded, or another member gets its pings. A member that is embedded may have no client port.</summary>
     public bool IsHeard(StatusRow row) => row.Own is not null || Responses.Any(own => Hears(own, row.Member));
 
     private static bool Hears(ClusterStatusResponse own, ClusterMember member) =>
@@ -122,7 +122,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
             .FirstOrDefault()
         ?? first;
 
-    /// <summary>Asks those again that answered. The first one may be reached only at the caller's own endpoint.</summary>
+    /// <summary>Asks those again that responded. The first one may be reached only at the caller's own endpoint.</summary>
     private async Task<StatusSurvey> RefreshAsync(ulong first, CommandSession session) =>
         this with
         {
@@ -132,7 +132,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
                     && await StatusCommand.AskAsync(
                         row.Member.Id,
                         Newest.ClusterId,
-                        row.Member.Id == first ? [session.Client.Answered!] : row.Member.ClientUrls,
+                        row.Member.Id == first ? [session.Client.LastEndpoint!] : row.Member.ClientUrls,
                         session
                     )
                         is { } again

@@ -7,7 +7,7 @@ internal static class UpgradeLine
 {
     /// <summary>An upgrade that is not finished: who is left, and what the cluster speaks until then. Null: there is none.</summary>
     /// <param name="newest">The view of the newest leader, or of a member that follows it.</param>
-    /// <param name="responses">What each member says that answers.</param>
+    /// <param name="responses">What each member says that responds.</param>
     public static string? Of(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> responses)
     {
         int[] versions = [.. newest.Members.Select(member => VersionOf(member, responses))];
@@ -24,7 +24,7 @@ internal static class UpgradeLine
     }
 
     /// <summary>
-    /// The newest version that a member speaks with one of those that answer, itself included. 0: none of them says. A
+    /// The newest version that a member speaks with one of those that respond, itself included. 0: none of them says. A
     /// member of an older version says nothing of versions.
     /// </summary>
     public static int VersionOf(ClusterMember member, IEnumerable<ClusterStatusResponse> responses) =>

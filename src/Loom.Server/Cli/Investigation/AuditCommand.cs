@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
@@ -89,10 +88,7 @@ internal static class AuditCommand
                 .. record.Deleted.Select(key => "-" + DataWriter.Printable(key)),
             ]
         );
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"{SinceOption.Text(record.TimeMicros)}\t{record.Revision}\t{who}\t{record.Operation}\t{what}"
-        );
+        return $"{SinceOption.Text(record.TimeMicros)}\t{record.Revision}\t{who}\t{record.Operation}\t{what}";
     }
 
     private static string Printable(string text) => DataWriter.Printable(ByteString.CopyFromUtf8(text));

@@ -40,7 +40,7 @@ internal static class EventsCommand
         }
         else if (events.Count == 0)
         {
-            session.Note("no member that answers has an event in that time");
+            session.Note("no member that responds has an event in that time");
         }
         else
         {

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.AspNetCore.Admin;
-using Loom.Server.Errors;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Investigation;
@@ -29,7 +28,7 @@ internal static class SinceOption
             out DateTimeOffset time
         )
             ? UnixMicros.Of(time)
-            : throw new CommandException(ExitCode.Usage, $"--since is '{text}'", "write " + Help);
+            : throw CommandException.Usage($"--since is '{text}'", "write " + Help);
     }
 
     /// <summary>RFC 3339 in UTC, to the millisecond.</summary>

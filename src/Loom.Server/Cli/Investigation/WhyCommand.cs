@@ -59,17 +59,12 @@ internal static class WhyCommand
     {
         if (limit is < 1 or > SlowWrites.MaxCount)
         {
-            throw new CommandException(
-                ExitCode.Usage,
-                $"--limit is {limit}",
-                $"write a number from 1 to {SlowWrites.MaxCount}"
-            );
+            throw CommandException.Usage($"--limit is {limit}", $"write a number from 1 to {SlowWrites.MaxCount}");
         }
 
         return GoDuration.Parse(since) is { } within && within > TimeSpan.Zero && within <= SlowWrites.MaxAge
             ? new SlowestWritesRequest { Limit = limit, WithinSeconds = (int)Math.Ceiling(within.TotalSeconds) }
-            : throw new CommandException(
-                ExitCode.Usage,
+            : throw CommandException.Usage(
                 $"--since is '{since}'",
                 "write a duration such as 10m; members keep their slow writes for 1h"
             );

@@ -151,11 +151,11 @@ internal static class JobCommands
             }
             catch (ArgumentException exception) when (exception.ParamName == "id")
             {
-                throw new CommandException(ExitCode.Usage, "this is not a job's id", "loom jobs list shows the ids");
+                throw CommandException.Usage("this is not a job's id", "loom jobs list shows the ids");
             }
             catch (LoomException exception)
             {
-                throw new CommandException(ExitCode.Failure, exception.Message);
+                throw CommandException.Failure(exception.Message);
             }
         });
         return command;
@@ -188,11 +188,7 @@ internal static class JobCommands
         }
         catch (ArgumentException)
         {
-            throw new CommandException(
-                ExitCode.Usage,
-                $"'{name}' is not a queue's name",
-                "loom jobs list shows the queues"
-            );
+            throw CommandException.Usage($"'{name}' is not a queue's name", "loom jobs list shows the queues");
         }
     }
 

@@ -108,8 +108,7 @@ internal static class JobTable
     private static string[] Lines(string? text) =>
         text?.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries) ?? [];
 
-    private static string Attempts(JobInfo job) =>
-        string.Create(CultureInfo.InvariantCulture, $"{job.Attempts}/{job.MaxAttempts}");
+    private static string Attempts(JobInfo job) => $"{job.Attempts}/{job.MaxAttempts}";
 
     public static string Text(DateTimeOffset? time) =>
         time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "";

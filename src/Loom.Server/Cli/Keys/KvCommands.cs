@@ -27,10 +27,7 @@ internal static class KvCommands
             else
             {
                 session.Data.Line($"OK\t{response.Header.Revision}");
-                if (response.PrevKv is { } previous)
-                {
-                    session.Data.Line($"{DataWriter.Printable(previous.Key)}\t{DataWriter.Printable(previous.Value)}");
-                }
+                WritePairs(session.Data, response.PrevKv is { } previous ? [previous] : []);
             }
 
             return ExitCode.Ok;
@@ -89,10 +86,7 @@ internal static class KvCommands
             else
             {
                 session.Data.Line(response.Deleted.ToString(CultureInfo.InvariantCulture));
-                foreach (KeyValue pair in response.PrevKvs)
-                {
-                    session.Data.Line($"{DataWriter.Printable(pair.Key)}\t{DataWriter.Printable(pair.Value)}");
-                }
+                WritePairs(session.Data, response.PrevKvs);
             }
 
             return ExitCode.Ok;
@@ -135,14 +129,7 @@ internal static class KvCommands
         }
         else if (data.Mode == OutputMode.Plain)
         {
-            data.Table(
-                [],
-                [
-                    .. response.Kvs.Select(p =>
-                        (IReadOnlyList<string>)[DataWriter.Printable(p.Key), DataWriter.Printable(p.Value)]
-                    ),
-                ]
-            );
+            WritePairs(data, response.Kvs);
         }
         else if (response.Kvs.Count > 0)
         {
@@ -161,6 +148,14 @@ internal static class KvCommands
                     ),
                 ]
             );
+        }
+    }
+
+    private static void WritePairs(DataWriter data, IEnumerable<KeyValue> pairs)
+    {
+        foreach (KeyValue pair in pairs)
+        {
+            data.Line($"{DataWriter.Printable(pair.Key)}\t{DataWriter.Printable(pair.Value)}");
         }
     }
 

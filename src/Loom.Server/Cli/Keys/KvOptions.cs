@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Text;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Errors;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Keys;
@@ -15,17 +14,7 @@ internal static class KvOptions
 {
     internal sealed class Get
     {
-        public readonly Argument<string> Key = new("key") { Description = "the key, or the first key of a range" };
-        public readonly Argument<string?> End = new("end")
-        {
-            Arity = ArgumentArity.ZeroOrOne,
-            Description = "end of the range, not included",
-        };
-        public readonly Option<bool> Prefix = new("--prefix")
-        {
-            Description = "all keys that begin with KEY ('' = all)",
-        };
-        public readonly Option<bool> FromKey = new("--from-key") { Description = "all keys from KEY on" };
+        private readonly RangeArguments range = new();
         public readonly Option<long> Limit = new("--limit") { Description = "at most this many" };
         public readonly Option<long> Revision = new("--rev") { Description = "at this revision" };
         public readonly Option<string?> SortBy = new("--sort-by")
@@ -43,25 +32,13 @@ internal static class KvOptions
 
         public void AddTo(Command command)
         {
-            command.Arguments.Add(Key);
-            command.Arguments.Add(End);
-            foreach (
-                Option option in (Option[])
-                    [Prefix, FromKey, Limit, Revision, SortBy, Order, KeysOnly, CountOnly, Consistency]
-            )
-            {
-                command.Options.Add(option);
-            }
+            range.AddTo(command);
+            command.AddOptions(Limit, Revision, SortBy, Order, KeysOnly, CountOnly, Consistency);
         }
 
         public RangeRequest Request(ParseResult parsed)
         {
-            (ByteString key, ByteString end) = Range(
-                parsed.GetValue(Key)!,
-                parsed.GetValue(End),
-                parsed.GetValue(Prefix),
-                parsed.GetValue(FromKey)
-            );
+            (ByteString key, ByteString end) = range.Read(parsed);
             return new RangeRequest
             {
                 Key = key,
@@ -76,8 +53,7 @@ internal static class KvOptions
                 {
                     "l" => false,
                     "s" => true,
-                    { } other => throw new CommandException(
-                        ExitCode.Usage,
+                    { } other => throw CommandException.Usage(
                         $"--consistency is '{other}'",
                         "write l (linearizable) or s (serializable)"
                     ),
@@ -94,8 +70,7 @@ internal static class KvOptions
                 "MODIFY" or "MOD" => RangeRequest.Types.SortTarget.Mod,
                 "VALUE" => RangeRequest.Types.SortTarget.Value,
                 "VERSION" => RangeRequest.Types.SortTarget.Version,
-                _ => throw new CommandException(
-                    ExitCode.Usage,
+                _ => throw CommandException.Usage(
                     $"--sort-by is '{text}'",
                     "write CREATE, KEY, MODIFY, VALUE or VERSION"
                 ),
@@ -107,7 +82,7 @@ internal static class KvOptions
                 null or "" => RangeRequest.Types.SortOrder.None,
                 "ASCEND" => RangeRequest.Types.SortOrder.Ascend,
                 "DESCEND" => RangeRequest.Types.SortOrder.Descend,
-                _ => throw new CommandException(ExitCode.Usage, $"--order is '{text}'", "write ASCEND or DESCEND"),
+                _ => throw CommandException.Usage($"--order is '{text}'", "write ASCEND or DESCEND"),
             };
     }
 
@@ -128,10 +103,7 @@ internal static class KvOptions
         {
             command.Arguments.Add(Key);
             command.Arguments.Add(Value);
-            foreach (Option option in (Option[])[Lease, PreviousValue, IgnoreValue, IgnoreLease])
-            {
-                command.Options.Add(option);
-            }
+            command.AddOptions(Lease, PreviousValue, IgnoreValue, IgnoreLease);
         }
 
         /// <param name="parsed">The words.</param>
@@ -149,7 +121,7 @@ internal static class KvOptions
             else if (!ignoreValue)
             {
                 bytes = input is null
-                    ? throw new CommandException(ExitCode.Usage, "put needs a value", "write: put KEY VALUE")
+                    ? throw CommandException.Usage("put needs a value", "write: put KEY VALUE")
                     : UnsafeByteOperations.UnsafeWrap(input());
             }
 
@@ -172,8 +144,7 @@ internal static class KvOptions
             }
             catch (FormatException exception)
             {
-                throw new CommandException(
-                    ExitCode.Usage,
+                throw CommandException.Usage(
                     exception.Message,
                     "write the id as etcdctl shows it, e.g. 694d7a3b1c2d4e5f"
                 );
@@ -183,34 +154,18 @@ internal static class KvOptions
 
     internal sealed class Delete
     {
-        public readonly Argument<string> Key = new("key") { Description = "the key, or the first key of a range" };
-        public readonly Argument<string?> End = new("end")
-        {
-            Arity = ArgumentArity.ZeroOrOne,
-            Description = "end of the range, not included",
-        };
-        public readonly Option<bool> Prefix = new("--prefix") { Description = "all keys that begin with KEY" };
-        public readonly Option<bool> FromKey = new("--from-key") { Description = "all keys from KEY on" };
+        private readonly RangeArguments range = new("all keys that begin with KEY");
         public readonly Option<bool> PreviousValues = new("--prev-kv") { Description = "show what was deleted" };
 
         public void AddTo(Command command)
         {
-            command.Arguments.Add(Key);
-            command.Arguments.Add(End);
-            foreach (Option option in (Option[])[Prefix, FromKey, PreviousValues])
-            {
-                command.Options.Add(option);
-            }
+            range.AddTo(command);
+            command.AddOptions(PreviousValues);
         }
 
         public DeleteRangeRequest Request(ParseResult parsed)
         {
-            (ByteString key, ByteString end) = Range(
-                parsed.GetValue(Key)!,
-                parsed.GetValue(End),
-                parsed.GetValue(Prefix),
-                parsed.GetValue(FromKey)
-            );
+            (ByteString key, ByteString end) = range.Read(parsed);
             return new DeleteRangeRequest
             {
                 Key = key,
@@ -224,11 +179,7 @@ internal static class KvOptions
     {
         if ((end is not null ? 1 : 0) + (prefix ? 1 : 0) + (fromKey ? 1 : 0) > 1)
         {
-            throw new CommandException(
-                ExitCode.Usage,
-                "an end, --prefix and --from-key exclude each other",
-                "leave all but one out"
-            );
+            throw CommandException.Usage("an end, --prefix and --from-key exclude each other", "leave all but one out");
         }
 
         byte[] start = Encoding.UTF8.GetBytes(key);

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Keys;
 
@@ -50,8 +49,7 @@ internal static class TxnText
             }
             catch (FormatException exception)
             {
-                throw new CommandException(
-                    ExitCode.Usage,
+                throw CommandException.Usage(
                     $"line {number} of the transaction: {exception.Message}",
                     "see the example in: loom txn --help"
                 );

@@ -7,7 +7,7 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Locking;
 
 /// <summary>
-/// Renews a lease five times in each time to live, at any member that answers. It counts from when the last confirmed
+/// Renews a lease five times in each time to live, at any member that responds. It counts from when the last confirmed
 /// renewal was <em>sent</em>. The cluster counts from a later moment, so this side never believes for longer (F2).
 /// </summary>
 internal sealed class LeaseKeeper(Failover members, long id)

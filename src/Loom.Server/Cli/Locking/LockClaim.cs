@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
@@ -21,7 +20,7 @@ internal sealed class LockClaim(Failover members, string name)
     /// <summary>Drawn here, so that a grant whose response was lost can be repeated and revoked.</summary>
     public long LeaseId { get; } = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
 
-    public string KeyText => string.Create(CultureInfo.InvariantCulture, $"{name}/{LeaseId:x}");
+    public string KeyText => $"{name}/{LeaseId:x}";
 
     /// <summary>The create revision of the key: greater than that of every earlier holder.</summary>
     public long Revision { get; private set; }

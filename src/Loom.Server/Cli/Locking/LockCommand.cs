@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Loom.Server.Cli.Processes;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Locking;
 
@@ -38,16 +37,12 @@ internal static class LockCommand
             TimeSpan? timeout = OptionValues.Duration(parsed, wait);
             if (own[0].Length == 0)
             {
-                throw new CommandException(
-                    ExitCode.Usage,
-                    "the name of the lock is empty",
-                    "write a name such as deploy"
-                );
+                throw CommandException.Usage("the name of the lock is empty", "write a name such as deploy");
             }
 
             if (timeout is not null && parsed.GetValue(noWait))
             {
-                throw new CommandException(ExitCode.Usage, "--wait and --no-wait exclude each other", "leave one out");
+                throw CommandException.Usage("--wait and --no-wait exclude each other", "leave one out");
             }
 
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);

@@ -23,7 +23,7 @@ internal static class ExplainCommand
             "A comparison was false, a job is in another state, or loom diff found a difference.",
             "Read the present state, and decide again."
         ),
-        Exit(ExitCode.NoQuorum, "no quorum", "No majority of the voters answered in time.", "Run loom status."),
+        Exit(ExitCode.NoQuorum, "no quorum", "No majority of the voters responded in time.", "Run loom status."),
         Exit(
             ExitCode.Unreachable,
             "unreachable",

@@ -55,7 +55,7 @@ internal sealed class Roff
                         '"' => "\\(dq",
                         '\'' => "\\(aq",
                         '`' => "\\(ga",
-                        > 126 => string.Create(CultureInfo.InvariantCulture, $"\\[u{rune.Value:X4}]"),
+                        > 126 => $"\\[u{rune.Value:X4}]",
                         _ => rune.ToString(),
                     }
                 )

@@ -24,7 +24,7 @@ internal static class AutopilotCommand
             {
                 throw new CommandException(
                     ExitCode.NoQuorum,
-                    "no leader answers, and only the leader changes votes",
+                    "no leader responds, and only the leader changes votes",
                     "loom status shows which members are missing"
                 );
             }

@@ -41,7 +41,7 @@ internal static class LeadershipCommand
 
     private static string[] EndpointsOfLeader(CommandSession session, ClusterStatusResponse status) =>
         status.LeaderId == status.MemberId
-            ? [session.Client.Answered!]
+            ? [session.Client.LastEndpoint!]
             : status.Members.FirstOrDefault(m => m.Id == status.LeaderId) switch
             {
                 null => throw new CommandException(
@@ -49,13 +49,11 @@ internal static class LeadershipCommand
                     "the cluster has no leader, so nothing was changed",
                     "loom status shows which members are missing"
                 ),
-                { ClientUrls.Count: 0 } embedded => throw new CommandException(
-                    ExitCode.Failure,
+                { ClientUrls.Count: 0 } embedded => throw CommandException.Failure(
                     $"the leader {embedded.Name} has no client port, so nothing was changed",
                     "call Cluster.TransferLeadershipAsync in its application"
                 ),
-                { } leader when !leader.ClientUrls.Any(session.Client.MayFollow) => throw new CommandException(
-                    ExitCode.Failure,
+                { } leader when !leader.ClientUrls.Any(session.Client.MayFollow) => throw CommandException.Failure(
                     $"the leader {leader.Name} has a client URL without TLS, so nothing was changed",
                     "name the leader with --endpoints"
                 ),

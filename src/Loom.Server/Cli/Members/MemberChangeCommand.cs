@@ -30,10 +30,7 @@ internal sealed class MemberChangeCommand
     {
         this.common = common;
         this.command = command;
-        foreach (Option option in (Option[])[.. own, dryRun, risk])
-        {
-            command.Options.Add(option);
-        }
+        command.AddOptions([.. own, dryRun, risk]);
     }
 
     /// <param name="changes">What is asked for; the members that there are find names.</param>
@@ -119,8 +116,7 @@ internal sealed class KnownNames(IReadOnlyList<ClusterMember> members)
         string all = string.Join(", ", members.Select(m => m.Name).Distinct(StringComparer.Ordinal));
         throw named.Length == 0
             ? new CommandException(ExitCode.NotFound, $"there is no member '{text}'", $"the members are {all}")
-            : new CommandException(
-                ExitCode.Usage,
+            : CommandException.Usage(
                 $"there are {named.Length} members '{text}'",
                 $"name one by its id: {string.Join(" or ", named.Select(m => m.Id.ToString("x", CultureInfo.InvariantCulture)))}"
             );

@@ -17,29 +17,19 @@ internal static class MemberCommands
         Description = "where the other members reach it, e.g. http://10.0.0.4:2380",
     };
 
-    public static Command Create(CommandLineOptions common)
-    {
-        Command command = new("member", "Show and change the members of the cluster");
-        foreach (
-            Command subcommand in (Command[])
-                [
-                    List(common),
-                    Add(common),
-                    Each(common, "promote", "Make learners or standbys voters, all in one step"),
-                    Each(common, "demote", "Make voters standbys, all in one step: they go on serving reads"),
-                    Each(common, "remove", "Take members out, all in one step; each learns of it and stops"),
-                    Replace(common),
-                    Update(common),
-                    MemberWait.Create(common),
-                    LeadershipCommand.Create(common),
-                ]
-        )
+    public static Command Create(CommandLineOptions common) =>
+        new("member", "Show and change the members of the cluster")
         {
-            command.Subcommands.Add(subcommand);
-        }
-
-        return command;
-    }
+            List(common),
+            Add(common),
+            Each(common, "promote", "Make learners or standbys voters, all in one step"),
+            Each(common, "demote", "Make voters standbys, all in one step: they go on serving reads"),
+            Each(common, "remove", "Take members out, all in one step; each learns of it and stops"),
+            Replace(common),
+            Update(common),
+            MemberWait.Create(common),
+            LeadershipCommand.Create(common),
+        };
 
     private static Command List(CommandLineOptions common)
     {
@@ -81,8 +71,7 @@ internal static class MemberCommands
             {
                 if (parsed.GetValue(standby) && parsed.GetValue(learner))
                 {
-                    throw new CommandException(
-                        ExitCode.Usage,
+                    throw CommandException.Usage(
                         "--standby and --learner exclude each other",
                         "leave one out: a standby stays without a vote, a learner waits for loom member promote"
                     );
@@ -99,8 +88,8 @@ internal static class MemberCommands
                         parsed.GetValue(standby) ? "standby"
                         : parsed.GetValue(learner) ? "learner"
                         : "joining",
+                    PeerUrls = { UrlsOf(parsed) },
                 };
-                added.PeerUrls.AddRange(UrlsOf(parsed));
                 return [added];
             },
             (parsed, after) => StartOf(parsed.GetValue(name)!, after.Members, after.ClusterToken),
@@ -116,8 +105,7 @@ internal static class MemberCommands
             Arity = ArgumentArity.OneOrMore,
             Description = "names or ids, as loom member list shows them",
         };
-        Command command = new(kind, description);
-        command.Arguments.Add(named);
+        Command command = new(kind, description) { named };
         new MemberChangeCommand(common, command).SetAction(
             (parsed, members) =>
                 [.. parsed.GetValue(named)!.Select(one => new MemberChange { Kind = kind, Id = members.Find(one).Id })]
@@ -129,9 +117,7 @@ internal static class MemberCommands
     {
         Argument<string> old = new("old") { Description = "the voter that goes, name or id" };
         Argument<string> successor = new("new") { Description = "the learner or standby that takes its place" };
-        Command command = new("replace", "Promote one member and remove another, in one step");
-        command.Arguments.Add(old);
-        command.Arguments.Add(successor);
+        Command command = new("replace", "Promote one member and remove another, in one step") { old, successor };
         new MemberChangeCommand(common, command).SetAction(
             (parsed, members) =>
             {
@@ -140,8 +126,7 @@ internal static class MemberCommands
                 if (next.Role == "voter")
                 {
                     // Promoting it would change nothing: what is left is a removal that was not asked for.
-                    throw new CommandException(
-                        ExitCode.Usage,
+                    throw CommandException.Usage(
                         $"{next.Name} is a voter already, so it cannot take the place of {leaving.Name}",
                         leaving.Role == "voter"
                             ? $"name a learner or a standby, or take {leaving.Name} out without one: loom member remove {leaving.Name}"
@@ -162,8 +147,7 @@ internal static class MemberCommands
     private static Command Update(CommandLineOptions common)
     {
         Argument<string> named = new("member") { Description = "name or id" };
-        Command command = new("update", "Say where the other members reach a member from now on");
-        command.Arguments.Add(named);
+        Command command = new("update", "Say where the other members reach a member from now on") { named };
         new MemberChangeCommand(common, command, Peers).SetAction(
             (parsed, members) =>
             {
@@ -177,32 +161,24 @@ internal static class MemberCommands
 
     private static IReadOnlyList<string> UrlsOf(ParseResult parsed)
     {
-        try
-        {
-            IReadOnlyList<string> urls = PeerUrl.CheckAll(Peers.Name, parsed.GetValue(Peers)!);
-            return urls.Count == 0
-                    ? throw new ConfigurationException(
-                        $"{Peers.Name} names no URL",
-                        "write where the other members reach it, such as http://10.0.0.4:2380"
-                    )
-                : urls.FirstOrDefault(url => new Uri(url).Host is "0.0.0.0" or "[::]") is { } wild
-                    ? throw new ConfigurationException(
-                        $"no member can be reached at {wild}",
-                        "write its address as the other members see it, such as http://10.0.0.4:2380"
-                    )
-                : urls;
-        }
-        catch (ConfigurationException exception)
-        {
-            throw new CommandException(ExitCode.Usage, exception.Message, exception.Fix);
-        }
+        IReadOnlyList<string> urls = PeerUrl.CheckAll(Peers.Name, parsed.GetValue(Peers)!);
+        return urls.Count == 0
+                ? throw new ConfigurationException(
+                    $"{Peers.Name} names no URL",
+                    "write where the other members reach it, such as http://10.0.0.4:2380"
+                )
+            : urls.FirstOrDefault(url => new Uri(url).Host is "0.0.0.0" or "[::]") is { } wild
+                ? throw new ConfigurationException(
+                    $"no member can be reached at {wild}",
+                    "write its address as the other members see it, such as http://10.0.0.4:2380"
+                )
+            : urls;
     }
 
     /// <summary>A member is started with a list that holds its name and its datacenter.</summary>
     private static string Listable(string what, string text, string example) =>
         text.Length == 0 || text != text.Trim() || text.AsSpan().ContainsAny(",=@/")
-            ? throw new CommandException(
-                ExitCode.Usage,
+            ? throw CommandException.Usage(
                 $"the {what} '{text}' cannot stand in a list of members",
                 $"write one without , = @ / and without spaces around it, such as {example}"
             )

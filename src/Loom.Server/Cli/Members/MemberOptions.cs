@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Loom.Server.Configuration;
-using Loom.Server.Errors;
 using Loom.Store;
 using Loom.Store.Options;
 
@@ -28,38 +27,25 @@ internal sealed class MemberOptions
         .. Names.Select(name => new Option<string?>("--" + name) { Description = SettingTable.Find(name)!.Help }),
     ];
 
-    public void AddTo(Command command)
-    {
-        foreach (Option option in options)
-        {
-            command.Options.Add(option);
-        }
-    }
+    public void AddTo(Command command) => command.AddOptions(options);
 
     /// <summary>What the caller wrote; null: nothing.</summary>
     public string? Given(ParseResult parsed, string name) => parsed.GetValue(options[Array.IndexOf(Names, name)]);
 
     /// <param name="parsed">What the caller wrote.</param>
     /// <param name="defaults">Values of options that the caller left out.</param>
-    /// <exception cref="CommandException">A setting is wrong.</exception>
+    /// <exception cref="ConfigurationException">A setting is wrong.</exception>
     public LoomOptions Read(ParseResult parsed, IReadOnlyDictionary<string, string>? defaults = null)
     {
-        try
-        {
-            string[] arguments =
-            [
-                .. Names
-                    .Select(name => (Name: name, Value: Given(parsed, name) ?? defaults?.GetValueOrDefault(name)))
-                    .Where(option => option.Value is not null)
-                    .SelectMany(option => (string[])["--" + option.Name, option.Value!]),
-            ];
-            return ServeSettings
-                .From(SettingSources.Read(arguments, new Dictionary<string, string>(), File.ReadAllText), serves: false)
-                .Store;
-        }
-        catch (ConfigurationException exception)
-        {
-            throw new CommandException(ExitCode.Usage, exception.Message, exception.Fix);
-        }
+        string[] arguments =
+        [
+            .. Names
+                .Select(name => (Name: name, Value: Given(parsed, name) ?? defaults?.GetValueOrDefault(name)))
+                .Where(option => option.Value is not null)
+                .SelectMany(option => (string[])["--" + option.Name, option.Value!]),
+        ];
+        return ServeSettings
+            .From(SettingSources.Read(arguments, new Dictionary<string, string>(), File.ReadAllText), serves: false)
+            .Store;
     }
 }

@@ -57,7 +57,7 @@ internal sealed class MemberWait(CommandSession session, string name)
             catch (CommandException exception)
                 when (!isFirst && exception.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum)
             {
-                Show("no member answers");
+                Show("no member responds");
             }
             catch (CommandException exception) when (!isFirst && exception.Code == "LOOM1067")
             {

@@ -42,7 +42,7 @@ internal static class PlanCommand
             data.Json(
                 new PlanOutput(
                     Text(datacenters),
-                    plan.Answers.Select(one => new PlanCheckOutput(one.Question, one.IsYes, one.Because)),
+                    plan.Checks.Select(one => new PlanCheckOutput(one.Question, one.IsYes, one.Because)),
                     plan.Steps,
                     Text(plan.Mended)
                 )
@@ -50,9 +50,9 @@ internal static class PlanCommand
             return;
         }
 
-        foreach (PlacementAnswer answer in plan.Answers)
+        foreach (PlacementCheck check in plan.Checks)
         {
-            data.Line(answer.ToString());
+            data.Line(check.ToString());
         }
 
         if (plan.Steps.Count > 0)
@@ -105,5 +105,5 @@ internal static class PlanCommand
             _ => throw Wrong($"unknown placement goal {text}", "write majority or two-datacenters"),
         };
 
-    private static CommandException Wrong(string problem, string fix) => new(ExitCode.Usage, problem, fix);
+    private static CommandException Wrong(string problem, string fix) => CommandException.Usage(problem, fix);
 }

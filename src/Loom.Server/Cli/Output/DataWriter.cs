@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -133,29 +132,9 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
             return text;
         }
 
-        StringBuilder builder = new();
-        if (text is null)
-        {
-            foreach (byte b in bytes.Span)
-            {
-                builder.Append(
-                    b is >= 0x20 and < 0x7F
-                        ? ((char)b).ToString()
-                        : string.Create(CultureInfo.InvariantCulture, $"\\x{b:x2}")
-                );
-            }
-        }
-        else
-        {
-            foreach (char c in text)
-            {
-                builder.Append(
-                    char.IsControl(c) ? string.Create(CultureInfo.InvariantCulture, $"\\x{(int)c:x2}") : c.ToString()
-                );
-            }
-        }
-
-        return builder.ToString();
+        return text is null
+            ? string.Concat(bytes.Select(b => b is >= 0x20 and < 0x7F ? ((char)b).ToString() : $"\\x{b:x2}"))
+            : string.Concat(text.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : c.ToString()));
     }
 
     /// <summary>Null: the bytes are UTF-8.</summary>

@@ -35,8 +35,7 @@ internal sealed class OrphanGuard(Process process) : IDisposable
         }
         catch (Win32Exception exception)
         {
-            throw new CommandException(
-                ExitCode.Failure,
+            throw CommandException.Failure(
                 $"loom cannot start its second process, so the command was not run: {exception.Message}",
                 "check the limit of processes, and run loom again"
             );

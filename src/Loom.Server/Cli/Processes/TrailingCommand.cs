@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Processes;
 
@@ -34,6 +33,6 @@ internal sealed class TrailingCommand(string help)
             : null;
         return problem is null
             ? (own, after.Length == 0 ? null : Executable.Find(after))
-            : throw new CommandException(ExitCode.Usage, problem, $"write: {usage}");
+            : throw CommandException.Usage(problem, $"write: {usage}");
     }
 }

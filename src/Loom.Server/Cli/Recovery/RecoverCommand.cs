@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Loom.Raft;
 using Loom.Server.Cli.Members;
 using Loom.Server.Errors;
@@ -57,13 +56,7 @@ internal sealed class RecoverCommand
         );
         command.Arguments.Add(recover.sources);
         recover.member.AddTo(command);
-        foreach (
-            Option option in (Option[])[recover.lost, recover.backup, recover.bump, recover.acceptRisk, recover.dryRun]
-        )
-        {
-            command.Options.Add(option);
-        }
-
+        command.AddOptions(recover.lost, recover.backup, recover.bump, recover.acceptRisk, recover.dryRun);
         common.SetAction(command, recover.RunAsync);
         return command;
     }
@@ -163,9 +156,7 @@ internal sealed class RecoverCommand
         string.Concat(
             $" --initial-cluster {member.Given(parsed, "initial-cluster")} --initial-cluster-token {options.ClusterToken}",
             member.Given(parsed, "placement-goal") is { } goal ? $" --placement-goal {goal}" : "",
-            parsed.GetValue(bump) == LoomBackup.DefaultRevisionBump
-                ? ""
-                : string.Create(CultureInfo.InvariantCulture, $" --bump-revision {parsed.GetValue(bump)}")
+            parsed.GetValue(bump) == LoomBackup.DefaultRevisionBump ? "" : $" --bump-revision {parsed.GetValue(bump)}"
         );
 
     private static void Advise(CommandSession session, LoomRestoreReport made, string same)

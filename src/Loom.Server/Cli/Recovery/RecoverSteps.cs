@@ -1,4 +1,3 @@
-using Loom.Server.Errors;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Recovery;
@@ -83,5 +82,5 @@ internal sealed record RecoverSteps(
             _ => null,
         };
 
-    private static CommandException Refuse(string problem, string fix) => new(ExitCode.Failure, problem, fix);
+    private static CommandException Refuse(string problem, string fix) => CommandException.Failure(problem, fix);
 }

@@ -59,13 +59,7 @@ internal static class RecoverText
     private static void Write(DataWriter data, LoomSurvivor survivor)
     {
         data.Fact("directory", $"{survivor.Path} on {survivor.Machine}");
-        data.Fact(
-            "member",
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"{survivor.Name} ({survivor.Member}) of cluster {survivor.ClusterId:x}"
-            )
-        );
+        data.Fact("member", $"{survivor.Name} ({survivor.Member}) of cluster {survivor.ClusterId:x}");
         if (survivor.HasState)
         {
             data.Fact(
@@ -75,13 +69,7 @@ internal static class RecoverText
                     $"ends at entry {survivor.LastIndex} of term {survivor.LastTerm}, last written {survivor.Written:yyyy-MM-dd HH:mm:ss} UTC"
                 )
             );
-            data.Fact(
-                "state",
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"revision {survivor.Revision}, {survivor.Keys} keys, epoch {survivor.Epoch}"
-                )
-            );
+            data.Fact("state", $"revision {survivor.Revision}, {survivor.Keys} keys, epoch {survivor.Epoch}");
         }
 
         if (survivor.Problem is { } problem)
@@ -121,19 +109,11 @@ internal static class RecoverText
 
         data.Fact(
             "kept",
-            plan.MayLose
-                ? string.Create(CultureInfo.InvariantCulture, $"every write up to revision {plan.CommittedRevision}")
-                : "every acknowledged write"
+            plan.MayLose ? $"every write up to revision {plan.CommittedRevision}" : "every acknowledged write"
         );
         if (plan.MayLose)
         {
-            data.Fact(
-                "may be lost",
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}"
-                )
-            );
+            data.Fact("may be lost", $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}");
         }
         else
         {
@@ -144,10 +124,7 @@ internal static class RecoverText
         {
             data.Fact(
                 "unconfirmed",
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"revisions {plan.CommittedRevision + 1} to {best.Revision}. They will stay, even where the client got an error"
-                )
+                $"revisions {plan.CommittedRevision + 1} to {best.Revision}. They will stay, even where the client got an error"
             );
         }
     }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Raft;
-using Loom.Server.Errors;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Recovery;
@@ -36,8 +35,7 @@ internal static partial class SurvivorJson
                         or OverflowException
             )
         {
-            throw new CommandException(
-                ExitCode.Failure,
+            throw CommandException.Failure(
                 $"{path} is no report of a data directory",
                 "make it on the machine of the directory: loom recover DIR -o json > FILE"
             );

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
 using Loom.Raft;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Output;
@@ -28,8 +27,7 @@ internal static class VerifyCommand
             string name = parsed.GetValue(path)!;
             if (!File.Exists(name) && !Directory.Exists(name))
             {
-                throw new CommandException(
-                    ExitCode.Failure,
+                throw CommandException.Failure(
                     $"there is no file or directory {name}",
                     "name a backup, or the --data-dir of a member"
                 );
@@ -70,15 +68,12 @@ internal static class VerifyCommand
         RaftDirectoryReport raft = report.Raft;
         data.Fact("directory", report.Path);
         data.Fact("member", raft.Name is null ? "unknown" : $"{raft.Name} ({raft.MemberId}), token {raft.Token}");
-        data.Fact("cluster", raft.ClusterId == 0 ? "not formed" : Hex(raft.ClusterId));
+        data.Fact("cluster", raft.ClusterId == 0 ? "not formed" : $"{raft.ClusterId:x}");
         if (raft.Log is { } log)
         {
             data.Fact(
                 "log",
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"entries {log.BaseIndex + 1} to {log.LastIndex}, committed {log.CommitHint} at least, term {log.Term}; {log.Segments} segments, {log.Bytes} bytes"
-                )
+                $"entries {log.BaseIndex + 1} to {log.LastIndex}, committed {log.CommitHint} at least, term {log.Term}; {log.Segments} segments, {log.Bytes} bytes"
             );
         }
 
@@ -87,11 +82,8 @@ internal static class VerifyCommand
             data.Fact(
                 checkpoint.IsInstalled ? "snapshot" : "checkpoint",
                 checkpoint.Damage is not null
-                    ? string.Create(CultureInfo.InvariantCulture, $"entry {checkpoint.Index}, damaged")
-                    : string.Create(
-                        CultureInfo.InvariantCulture,
-                        $"entry {checkpoint.Index}, revision {checkpoint.Revision}, {BackupText.Compaction(checkpoint.CompactRevision)}; {checkpoint.Keys} keys, {checkpoint.Records} records, {checkpoint.Bytes} bytes"
-                    )
+                    ? $"entry {checkpoint.Index}, damaged"
+                    : $"entry {checkpoint.Index}, revision {checkpoint.Revision}, {BackupText.Compaction(checkpoint.CompactRevision)}; {checkpoint.Keys} keys, {checkpoint.Records} records, {checkpoint.Bytes} bytes"
             );
         }
 
@@ -102,6 +94,4 @@ internal static class VerifyCommand
 
         data.Fact("starts", (report.WouldStart ? "yes: " : "no: ") + report.Start);
     }
-
-    private static string Hex(ulong id) => id.ToString("x", CultureInfo.InvariantCulture);
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 
@@ -59,7 +59,7 @@ internal sealed class DiffCommand
             bytes += (change.Before?.CalculateSize() ?? 0) + (change.After?.CalculateSize() ?? 0);
             if (bytes > MaxJsonBytes)
             {
-                throw new CommandException(ExitCode.Failure, "the changes exceed 256 MiB", "write -o jsonl");
+                throw CommandException.Failure("the changes exceed 256 MiB", "write -o jsonl");
             }
         }
 
@@ -87,7 +87,7 @@ internal sealed class DiffCommand
         long? newer = OptionValues.Positive(parsed, to);
         if (older is null && isRange)
         {
-            throw new CommandException(ExitCode.Usage, "a range needs --from", "write the older revision: --from 42");
+            throw CommandException.Usage("a range needs --from", "write the older revision: --from 42");
         }
 
         RangeResponse now = await session.Client.RangeAsync(

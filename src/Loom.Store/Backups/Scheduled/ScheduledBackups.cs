@@ -73,7 +73,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
 
     private Meter CreateMeter()
     {
-        Meter created = new(StoreMetrics.MeterOf(options.Name, options.DataDirectory));
+        Meter created = StoreMetrics.MeterOf(options.Name, options.DataDirectory);
         _ = created.CreateObservableGauge(
             "loom.backup.last_success_timestamp",
             () => Volatile.Read(ref lastSuccess),

@@ -2,13 +2,13 @@ using Loom.Raft.Topology;
 
 namespace Loom.Raft;
 
-/// <summary>A question about what a cluster may lose, and the response.</summary>
+/// <summary>A question about what a cluster may lose, and its result.</summary>
 /// <param name="Question">Such as: Can any one datacenter be lost?</param>
 /// <param name="IsYes">The response.</param>
-/// <param name="Because">Where the answer is no, a counter-example; else empty.</param>
-internal sealed record PlacementAnswer(string Question, bool IsYes, string Because)
+/// <param name="Because">Where the result is no, a counter-example; else empty.</param>
+internal sealed record PlacementCheck(string Question, bool IsYes, string Because)
 {
-    /// <summary>The question and its response in one line.</summary>
+    /// <summary>The question and its result in one line.</summary>
     public override string ToString() => IsYes ? $"{Question} Yes." : $"{Question} No: {Because}.";
 
     /// <summary>
@@ -17,7 +17,7 @@ internal sealed record PlacementAnswer(string Question, bool IsYes, string Becau
     /// </summary>
     /// <param name="configuration">The configuration.</param>
     /// <param name="missing">Members that cannot be counted on already.</param>
-    internal static IReadOnlyList<PlacementAnswer> Of(
+    internal static IReadOnlyList<PlacementCheck> Of(
         Configuration configuration,
         params IReadOnlyCollection<MemberId> missing
     )
@@ -35,7 +35,7 @@ internal sealed record PlacementAnswer(string Question, bool IsYes, string Becau
                 : Respond("Can any one member be lost?", proof.AnyMembers >= 1, new Loss([], proof.FatalMembers)),
         ];
 
-        PlacementAnswer Respond(string question, bool isYes, Loss fatal) =>
+        PlacementCheck Respond(string question, bool isYes, Loss fatal) =>
             new(question, isYes, isYes ? "" : CounterExample.Of(configuration, missing, fatal));
     }
 }

@@ -1,7 +1,7 @@
-namespace Loom.Store.Backups;
+namespace Loom.Raft.Platform;
 
-/// <summary>A stream that cannot seek. A subclass allows either reading or writing.</summary>
-internal abstract class OneWayStream : Stream
+/// <summary>A stream that cannot seek. A subclass allows reading, writing or both.</summary>
+internal abstract class ForwardOnlyStream : Stream
 {
     public override bool CanRead => false;
 
