@@ -7,7 +7,7 @@ namespace Loom.AspNetCore.Etcd;
 /// Which fields of a message hold messages. That is all that is needed to count the fields of a request on the wire,
 /// before the parser makes an object of each.
 /// </summary>
-internal sealed class MessageShape
+internal sealed class MessageShape(MessageDescriptor type)
 {
     // The parser refuses what is deeper.
     private const int MaxDepth = 100;
@@ -15,12 +15,7 @@ internal sealed class MessageShape
     // By number of the field; null: it holds no message.
     private MessageShape?[] parts = [];
 
-    private MessageShape(MessageDescriptor type)
-    {
-        Type = type;
-    }
-
-    public MessageDescriptor Type { get; }
+    public MessageDescriptor Type { get; } = type;
 
     public static MessageShape Of(MessageDescriptor type) => Of(type, []);
 

@@ -35,11 +35,7 @@ internal sealed class BalancerProbe(ILoomReplica store, HealthProbe health)
             return refusal;
         }
 
-        string? reason = null;
-        if (Age() > bound / 2)
-        {
-            reason = await ConfirmAsync(cancellationToken);
-        }
+        string? reason = Age() > bound / 2 ? await ConfirmAsync(cancellationToken) : null;
 
         TimeSpan age = Age();
         return age <= bound

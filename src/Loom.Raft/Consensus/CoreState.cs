@@ -48,7 +48,10 @@ internal sealed class CoreState(
     /// <summary><see cref="RaftCore.Hears"/>.</summary>
     public ulong Hears { get; set; }
 
-    /// <summary>See <see cref="RaftCore.LeaderHeardAt"/>.</summary>
+    /// <summary>
+    /// When this replica last heard a leader; on a leader: since when a CommitQuorum has been heard. NoQuorum begins 3E
+    /// after it (N5).
+    /// </summary>
     public long LeaderHeardAt { get; set; }
 
     /// <summary>The members that the leader cannot count on, as it said last (<see cref="MissingMembers"/>).</summary>

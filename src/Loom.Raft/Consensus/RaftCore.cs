@@ -122,12 +122,6 @@ internal sealed class RaftCore
     }
 
     /// <summary>
-    /// When this replica last heard a leader; on a leader: since when a CommitQuorum has been heard. NoQuorum begins 3E
-    /// after it (N5).
-    /// </summary>
-    public long LeaderHeardAt => state.LeaderHeardAt;
-
-    /// <summary>
     /// On a follower: up to here the leader of this term surely holds the log, flushed and committed (E1).
     /// </summary>
     public long LeaderHolds => follower.LeaderHolds;

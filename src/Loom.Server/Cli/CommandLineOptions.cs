@@ -86,8 +86,11 @@ internal sealed class CommandLineOptions
         }
     }
 
-    public void SetAction(Command command, Func<ParseResult, CommandSession, Task<int>> action) =>
+    public Command SetAction(Command command, Func<ParseResult, CommandSession, Task<int>> action)
+    {
         command.SetAction((parsed, cancellationToken) => RunAsync(parsed, action, cancellationToken));
+        return command;
+    }
 
     private async Task<int> RunAsync(
         ParseResult parsed,

@@ -8,34 +8,23 @@ namespace Loom.Store.State;
 /// Invariant: users and roles ascend by name (ordinal), each once, within <see cref="AuthLimits"/>;
 /// <see cref="Revision"/> grows with every change of them.
 /// </summary>
-internal sealed class AuthState
+internal sealed class AuthState(bool isEnabled, long revision, long enabledRevision, AuthUser[] users, AuthRole[] roles)
 {
-    private readonly AuthUser[] users;
-    private readonly AuthRole[] roles;
     private int encodedBytes = -1;
-
-    private AuthState(bool isEnabled, long revision, long enabledRevision, AuthUser[] users, AuthRole[] roles)
-    {
-        IsEnabled = isEnabled;
-        Revision = revision;
-        EnabledRevision = enabledRevision;
-        this.users = users;
-        this.roles = roles;
-    }
 
     /// <summary>No users, and authentication is disabled. Revision 1, as in etcd.</summary>
     public static AuthState Initial { get; } = new(false, 1, 0, [], []);
 
     /// <summary>Callers are asked who they are.</summary>
-    public bool IsEnabled { get; }
+    public bool IsEnabled { get; } = isEnabled;
 
     /// <summary>
     /// Counts changes. A caller's command names the one at which it was checked; at another one it is checked again.
     /// </summary>
-    public long Revision { get; }
+    public long Revision { get; } = revision;
 
     /// <summary>The revision at which it was enabled last: tokens of before are none any more.</summary>
-    public long EnabledRevision { get; }
+    public long EnabledRevision { get; } = enabledRevision;
 
     public IReadOnlyList<AuthUser> Users => users;
 

@@ -21,11 +21,6 @@ internal sealed class RecordDevice : StorageDeviceBase
     private const uint Sector = 512;
     private const int SpaceRetryMilliseconds = 100;
 
-    // Of the reader whose request or completion this thread is carrying, so that a second read of the same record
-    // (FASTER guesses the length first) wakes the right one.
-    [ThreadStatic]
-    private static ReadFlight? flight;
-
     private readonly RecordErrors errors;
     private readonly RecordThreads readers;
     private readonly RecordThreads writer;
@@ -45,12 +40,12 @@ internal sealed class RecordDevice : StorageDeviceBase
         writer = new("loom-records-write", 1, errors);
     }
 
-    /// <summary>Of the reader that issues reads on this thread.</summary>
-    public static ReadFlight? Flight
-    {
-        get => flight;
-        set => flight = value;
-    }
+    /// <summary>
+    /// Of the reader whose request or completion this thread is carrying, so that a second read of the same record
+    /// (FASTER guesses the length first) wakes the right one.
+    /// </summary>
+    [field: ThreadStatic]
+    public static ReadFlight? Flight { get; set; }
 
     /// <summary>
     /// How many reads have ended, of those that waited for the disk: while it grows the disk does not hang.
@@ -121,7 +116,7 @@ internal sealed class RecordDevice : StorageDeviceBase
         object context
     )
     {
-        ReadFlight? issuer = flight;
+        ReadFlight? issuer = Flight;
         issuer?.Add(readLength);
         if (
             BeforeRead is null
@@ -136,7 +131,7 @@ internal sealed class RecordDevice : StorageDeviceBase
 
         readers.Post(() =>
         {
-            flight = issuer;
+            Flight = issuer;
             uint error = 0,
                 got = 0;
             try
@@ -163,7 +158,7 @@ internal sealed class RecordDevice : StorageDeviceBase
             {
                 Interlocked.Increment(ref readsEnded);
                 issuer?.Arrived.Set();
-                flight = null;
+                Flight = null;
             }
         });
     }

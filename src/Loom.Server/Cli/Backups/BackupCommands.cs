@@ -25,7 +25,7 @@ internal static class BackupCommands
     {
         Argument<string> folder = new("directory") { Description = "the folder of the backups" };
         Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
                 LoomBackup.List(NotEmpty(parsed, folder))
@@ -33,7 +33,6 @@ internal static class BackupCommands
             Write(session.Data, files);
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static Command Test(CommandLineOptions common)
@@ -44,7 +43,7 @@ internal static class BackupCommands
         };
         Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails") { path };
         BackupKeyOption key = new(command);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string name = await LocalFiles.RunAsync(() => FileOf(NotEmpty(parsed, path)));
             using BackupInput input = await BackupInput.OpenAsync(name, session);
@@ -55,7 +54,6 @@ internal static class BackupCommands
             session.Note("note: the test restore has passed, and nothing was written");
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static Command Key(CommandLineOptions common)
@@ -66,7 +64,7 @@ internal static class BackupCommands
             Description = "add a new key to FILE; its older keys stay, and decrypt the older backups",
         };
         Command command = new("key", "Make a file with a key that encrypts backups") { file, rotate };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string path = NotEmpty(parsed, file);
             LoomBackupKeys keys = await LocalFiles.RunAsync(() =>
@@ -76,7 +74,6 @@ internal static class BackupCommands
             session.Note($"note: keep a copy of {path} in a safe place; without it the backups cannot be restored");
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static string NotEmpty(ParseResult parsed, Argument<string> argument) =>

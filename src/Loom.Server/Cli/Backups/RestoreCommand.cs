@@ -36,7 +36,7 @@ internal static class RestoreCommand
         member.AddTo(command);
         BackupKeyOption key = new(command);
         command.AddOptions(bump, compacted, dryRun);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             LoomOptions options = member.Read(parsed);
             options.BackupKeyFile = key.Path(parsed, session) ?? "";
@@ -73,7 +73,6 @@ internal static class RestoreCommand
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static string Next(LoomRestoreReport report) =>

@@ -21,7 +21,7 @@ internal static class SaveCommand
             force,
         };
         BackupKeyOption key = new(command, "encrypt the backup with the newest key of this file");
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string path = parsed.GetValue(file)!;
             LoomBackupKeys? keys = await LocalFiles.RunAsync(() => key.Load(parsed, session));
@@ -39,7 +39,6 @@ internal static class SaveCommand
             BackupText.Write(session.Data, report);
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static async Task<LoomBackupReport> PipeAsync(Stream source, LoomBackupKeys? keys, CommandSession session)

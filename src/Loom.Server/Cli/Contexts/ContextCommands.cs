@@ -46,7 +46,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             name,
             force,
         };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string added = Checked(parsed.GetValue(name)!);
             Connection connection = ToKeep(common.Flags(parsed));
@@ -67,7 +67,6 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             session.Note($"note: write --context {added}, or make it the default: loom context use {added}");
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private Command Use()
@@ -75,7 +74,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
         Argument<string?> name = Known("the context", ArgumentArity.ZeroOrOne);
         Option<bool> none = new("--none") { Description = "have no current context" };
         Command command = new("use", "Make a context the current one") { name, none };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string? chosen = parsed.GetValue(name);
             if (chosen is null != parsed.GetValue(none))
@@ -98,13 +97,12 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private Command List()
     {
         Command command = new("list", "List the contexts; * marks the current one");
-        common.SetAction(command, (_, session) =>
+        return common.SetAction(command, (_, session) =>
         {
             ContextList list = file.Read();
             session.Data.Records(
@@ -116,14 +114,13 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             );
             return Task.FromResult(ExitCode.Ok);
         });
-        return command;
     }
 
     private Command Show()
     {
         Argument<string?> name = Known("without it: what a command would use now", ArgumentArity.ZeroOrOne);
         Command command = new("show", "Show a context, or the settings that are in force") { name };
-        common.SetAction(command, (parsed, session) =>
+        return common.SetAction(command, (parsed, session) =>
         {
             (Connection connection, string? shown) = parsed.GetValue(name) is { } asked
                 ? (file.Read().Find(asked), asked)
@@ -142,14 +139,13 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
 
             return Task.FromResult(ExitCode.Ok);
         });
-        return command;
     }
 
     private Command Remove()
     {
         Argument<string?> name = Known("the context", ArgumentArity.ExactlyOne);
         Command command = new("remove", "Forget a context; the cluster is not changed") { name };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string removed = parsed.GetValue(name)!;
             bool wasCurrent = false;
@@ -167,7 +163,6 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private Argument<string?> Known(string help, ArgumentArity arity)

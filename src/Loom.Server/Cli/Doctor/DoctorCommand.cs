@@ -20,7 +20,7 @@ internal static class DoctorCommand
             "Examine disks, clocks, links, limits and certificates of all members; exit code 8 for a warning, 9 for a critical finding"
         );
         command.AddOptions(wait, ignore);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
             using DoctorClient doctor = new(session, ReadWait(parsed.GetValue(wait)!));
@@ -29,7 +29,6 @@ internal static class DoctorCommand
             report.Write(session.Data);
             return report.Exit;
         });
-        return command;
     }
 
     public static Option<string> WaitOption(TimeSpan usual) =>

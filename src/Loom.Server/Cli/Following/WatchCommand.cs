@@ -32,8 +32,7 @@ internal sealed class WatchCommand
         watch.range.AddTo(command);
         watch.trailing.AddTo(command);
         command.AddOptions(watch.revision, watch.previous, watch.count, watch.retryFor);
-        common.SetAction(command, watch.RunAsync);
-        return command;
+        return common.SetAction(command, watch.RunAsync);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)

@@ -21,7 +21,7 @@ internal static class StatusCommand
             "status",
             "Show the members by datacenter, and what may be lost; exit code 8 when a member is not well, 5 without a quorum, 9 when one failed"
         );
-        common.SetAction(command, async (_, session) =>
+        return common.SetAction(command, async (_, session) =>
         {
             StatusSurvey survey = await StatusSurvey.TakeAsync(session);
             ClusterSummary summary = survey.Summarize();
@@ -31,7 +31,6 @@ internal static class StatusCommand
                 : summary.Condition == ClusterCondition.Degraded ? ExitCode.Warning
                 : ExitCode.Ok;
         });
-        return command;
     }
 
     internal static async Task<ClusterStatusResponse> FirstAsync(CommandSession session)

@@ -35,7 +35,7 @@ internal static class AuditCommand
             prefix,
             local,
         };
-        common.SetAction(command, (parsed, session) => RunAsync(
+        return common.SetAction(command, (parsed, session) => RunAsync(
                 session,
                 context.Output,
                 new ReadAuditRequest
@@ -48,7 +48,6 @@ internal static class AuditCommand
                     Local = parsed.GetValue(local),
                 }
             ));
-        return command;
     }
 
     private static async Task<int> RunAsync(CommandSession session, TextWriter output, ReadAuditRequest request)
@@ -60,14 +59,7 @@ internal static class AuditCommand
         {
             foreach (AuditEntry record in response.Records)
             {
-                if (session.Data.IsJson)
-                {
-                    session.Data.Json(AuditOutput.Of(record));
-                }
-                else
-                {
-                    session.Data.Line(Line(record));
-                }
+                session.Data.LineOrJson(Line(record), AuditOutput.Of(record));
             }
 
             await output.FlushAsync(CancellationToken.None);

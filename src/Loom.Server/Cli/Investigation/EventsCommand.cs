@@ -20,7 +20,7 @@ internal static class EventsCommand
         {
             since,
         };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             ListEventsRequest request = new() { SinceMicros = SinceOption.Parse(parsed.GetValue(since)!) };
             ListEventsResponse found = await session.Client.ReadAsync(
@@ -29,7 +29,6 @@ internal static class EventsCommand
             Write(session, found.Events);
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static void Write(CommandSession session, RepeatedField<MemberEvent> events)

@@ -26,7 +26,7 @@ internal static class WhyCommand
             limit,
             since,
         };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string period = parsed.GetValue(since)!;
             SlowestWritesRequest request = Request(parsed.GetValue(limit), period);
@@ -52,7 +52,6 @@ internal static class WhyCommand
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static SlowestWritesRequest Request(int limit, string since)

@@ -47,7 +47,7 @@ internal static class JobCommands
             Description = "at most so many jobs; 0: all",
         };
         Command command = new("list", "List jobs: in each queue first those that wait or run") { queue, state, limit };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
             List<JobInfo> jobs = [];
@@ -76,7 +76,6 @@ internal static class JobCommands
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static Command Show(CommandLineOptions common) =>
@@ -103,21 +102,14 @@ internal static class JobCommands
                 );
             }
 
-            if (session.Data.IsJson)
-            {
-                session.Data.Json(new JobChangeOutput(Changed: true));
-            }
-            else
-            {
-                session.Data.Line("OK");
-            }
+            session.Data.LineOrJson("OK", new JobChangeOutput(Changed: true));
         });
 
     private static Command Schedules(CommandLineOptions common)
     {
         Argument<string?> queue = SomeQueue();
         Command command = new("schedules", "List recurring jobs, and when each falls due next") { queue };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             List<(string, JobSchedule)> all = [];
             foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)))
@@ -129,7 +121,6 @@ internal static class JobCommands
             JobTable.Write(session.Data, all);
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static Command OnJob(
@@ -142,7 +133,7 @@ internal static class JobCommands
         Argument<string> id = new("id") { Description = "the job's id" };
         command.Add(queue);
         command.Add(id);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             try
             {
@@ -158,7 +149,6 @@ internal static class JobCommands
                 throw CommandException.Failure(exception.Message);
             }
         });
-        return command;
     }
 
     private static Argument<string?> SomeQueue() =>

@@ -14,7 +14,7 @@ internal static class KvCommands
         KvOptions.Put options = new();
         Command command = new("put", "Put a value");
         options.AddTo(command);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             PutRequest request = options.Request(parsed, () => session.ReadInput());
             PutResponse response = await session.Client.WriteAsync(
@@ -32,7 +32,6 @@ internal static class KvCommands
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     public static Command Get(CommandLineOptions common)
@@ -46,7 +45,7 @@ internal static class KvCommands
         Command command = new("get", "Get a key or a range; exit code 3 when a single key does not exist");
         options.AddTo(command);
         command.Options.Add(valueOnly);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             RangeRequest request = options.Request(parsed);
             RangeResponse response = await session.Client.RangeAsync(request);
@@ -59,7 +58,6 @@ internal static class KvCommands
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     public static Command Delete(CommandLineOptions common)
@@ -67,7 +65,7 @@ internal static class KvCommands
         KvOptions.Delete options = new();
         Command command = new("del", "Delete a key or a range; shows how many keys were deleted");
         options.AddTo(command);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             DeleteRangeRequest request = options.Request(parsed);
             DeleteRangeResponse response = await session.Client.WriteAsync(
@@ -91,7 +89,6 @@ internal static class KvCommands
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     internal static void WriteRange(DataWriter data, RangeRequest request, RangeResponse response, bool valueOnly)

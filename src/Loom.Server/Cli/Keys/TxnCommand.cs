@@ -27,7 +27,7 @@ internal static class TxnCommand
     public static Command Create(CommandLineOptions common)
     {
         Command command = new("txn", Help);
-        common.SetAction(command, async (_, session) =>
+        return common.SetAction(command, async (_, session) =>
         {
             TxnRequest request = TxnText.Parse(Encoding.UTF8.GetString(session.ReadInput()), ParseOperation);
             TxnResponse response = await session.Client.WriteAsync(
@@ -36,7 +36,6 @@ internal static class TxnCommand
             Write(session.Data, request, response);
             return response.Succeeded ? ExitCode.Ok : ExitCode.CompareFailed;
         });
-        return command;
     }
 
     /// <summary>A line of a branch has the words of the command of that name.</summary>

@@ -28,7 +28,7 @@ internal static class LeaseCommands
     {
         Argument<string> time = new("ttl") { Description = "its time to live: seconds, or a duration such as 5m" };
         Command command = new("grant", "Grant a lease, and show its id") { time };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             LeaseGrantRequest request = new()
             {
@@ -38,10 +38,9 @@ internal static class LeaseCommands
                 (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call)
             );
             string id = LeaseKeeper.Text(lease.ID);
-            Write(session.Data, id, new LeaseOutput(id, lease.TTL));
+            session.Data.LineOrJson(id, new LeaseOutput(id, lease.TTL));
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static async Task RevokeAsync(ParseResult parsed, CommandSession session, long id)
@@ -50,14 +49,14 @@ internal static class LeaseCommands
             (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call)
         );
         long revision = response.Header.Revision;
-        Write(session.Data, $"OK\t{revision}", new RevokeOutput(LeaseKeeper.Text(id), revision));
+        session.Data.LineOrJson($"OK\t{revision}", new RevokeOutput(LeaseKeeper.Text(id), revision));
     }
 
     private static Command List(CommandLineOptions common)
     {
         Option<long?> limit = new("--limit") { Description = "at most this many [1000]" };
         Command command = new("list", "List the leases: id, seconds left, seconds granted") { limit };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             int most = (int)Math.Min(OptionValues.Positive(parsed, limit) ?? 1000, int.MaxValue);
             LeaseLeasesResponse all = await session.Client.ReadAsync(
@@ -85,7 +84,6 @@ internal static class LeaseCommands
 
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static async Task ShowAsync(ParseResult parsed, CommandSession session, long id)
@@ -136,8 +134,7 @@ internal static class LeaseCommands
             void Renewed()
             {
                 long seconds = (long)keeper.TimeToLive.TotalSeconds;
-                Write(
-                    session.Data,
+                session.Data.LineOrJson(
                     $"{LeaseKeeper.Text(id)}\t{seconds}",
                     new LeaseOutput(LeaseKeeper.Text(id), seconds)
                 );
@@ -154,29 +151,17 @@ internal static class LeaseCommands
     {
         Argument<string> id = new("id") { Description = "the lease, in hexadecimal" };
         command.Arguments.Add(id);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             await action(parsed, session, KvOptions.Put.LeaseOf(parsed.GetValue(id)));
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static Task<LeaseTimeToLiveResponse> AskAsync(CommandSession session, long id, bool keys) =>
         session.Client.ReadAsync(
             (invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id, Keys = keys }, call)
         );
-
-    private static void Write(DataWriter data, string line, IJsonOutput json)
-    {
-        if (!data.IsJson)
-        {
-            data.Line(line);
-            return;
-        }
-
-        data.Json(json);
-    }
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

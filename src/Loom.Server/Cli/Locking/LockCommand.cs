@@ -31,7 +31,7 @@ internal static class LockCommand
         new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(
             command
         );
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 1, "loom lock NAME -- COMMAND");
             TimeSpan? timeout = OptionValues.Duration(parsed, wait);
@@ -49,6 +49,5 @@ internal static class LockCommand
             using LockRun run = new(session, own[0], program);
             return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : timeout);
         });
-        return command;
     }
 }

@@ -76,7 +76,7 @@ internal static class ExplainCommand
         };
         code.CompletionSources.Add(_ => Listed.Select(one => one.Code));
         Command command = new("explain", "Explain an error code, a finding of the doctor, or an exit code") { code };
-        common.SetAction(command, (parsed, session) =>
+        return common.SetAction(command, (parsed, session) =>
         {
             if (parsed.GetValue(code) is { } asked)
             {
@@ -96,7 +96,6 @@ internal static class ExplainCommand
 
             return Task.FromResult(ExitCode.Ok);
         });
-        return command;
     }
 
     private static Explanation Find(string asked) =>

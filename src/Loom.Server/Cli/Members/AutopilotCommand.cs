@@ -14,7 +14,7 @@ internal static class AutopilotCommand
             "autopilot",
             "Say what the cluster does by itself about lost voters, and why; exit code 5 without a leader"
         );
-        common.SetAction(command, async (_, session) =>
+        return common.SetAction(command, async (_, session) =>
         {
             ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
             ClusterStatusResponse? leader = first.Members.FirstOrDefault(m => m.Id == first.LeaderId) is { } member
@@ -40,6 +40,5 @@ internal static class AutopilotCommand
 
             return ExitCode.Ok;
         });
-        return command;
     }
 }

@@ -14,7 +14,7 @@ internal static class LeadershipCommand
     {
         Argument<string> named = new("member") { Description = "the voter that shall lead, name or id" };
         Command command = new("transfer-leadership", "Make another voter the leader") { named };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
             ClusterMember next = new KnownNames(status.Members).Find(parsed.GetValue(named)!);
@@ -27,7 +27,6 @@ internal static class LeadershipCommand
             session.Note($"note: {MemberTable.NameOf(next)} is the leader");
             return ExitCode.Ok;
         });
-        return command;
     }
 
     private static async Task TransferAsync(CommandSession session, string[] endpoints, ulong next)

@@ -34,13 +34,12 @@ internal static class MemberCommands
     private static Command List(CommandLineOptions common)
     {
         Command list = new("list", "List the members: id, name, datacenter, role, URLs");
-        common.SetAction(list, async (_, session) =>
+        return common.SetAction(list, async (_, session) =>
         {
             ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
             MemberTable.Write(session.Data, status.Members);
             return ExitCode.Ok;
         });
-        return list;
     }
 
     private static Command Add(CommandLineOptions common)

@@ -29,7 +29,7 @@ internal sealed class MemberWait(CommandSession session, string name)
             member,
             limit,
         };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!).RunAsync(
                 OptionValues.Duration(parsed, limit) ?? DefaultLimit
@@ -37,7 +37,6 @@ internal sealed class MemberWait(CommandSession session, string name)
             MemberTable.Write(session.Data, [ready]);
             return ExitCode.Ok;
         });
-        return command;
     }
 
     /// <exception cref="CommandException">There is no such member, it has failed, or the time is over.</exception>

@@ -26,13 +26,12 @@ internal static class PlanCommand
         Command command = new("plan", "Say what a cluster could lose before you build or change it; asks no member");
         command.Arguments.Add(cluster);
         command.Options.Add(goal);
-        common.SetAction(command, (parsed, session) =>
+        return common.SetAction(command, (parsed, session) =>
         {
             PlannedDatacenter[] datacenters = Parse(parsed.GetValue(cluster)!);
             Write(session.Data, datacenters, PlacementPlan.Of(Goal(parsed.GetValue(goal)!), datacenters));
             return Task.FromResult(ExitCode.Ok);
         });
-        return command;
     }
 
     private static void Write(DataWriter data, PlannedDatacenter[] datacenters, PlacementPlan plan)
@@ -69,11 +68,11 @@ internal static class PlanCommand
     {
         PlannedDatacenter[] datacenters = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ParseOne)];
         return datacenters.GroupBy(d => d.Name).FirstOrDefault(g => g.Count() > 1) is { } twice
-                ? throw Wrong($"datacenter {twice.Key} is there twice", "give each datacenter once")
-            : datacenters.Sum(d => (long)d.Voters) == 0 ? throw Wrong("the plan has no voter", Form)
+                ? throw CommandException.Usage($"datacenter {twice.Key} is there twice", "give each datacenter once")
+            : datacenters.Sum(d => (long)d.Voters) == 0 ? throw CommandException.Usage("the plan has no voter", Form)
             : datacenters.Sum(d => (long)d.Voters) > PlacementPlan.MaxVoters
             || datacenters.Sum(d => (long)d.Voters + d.Standbys) > PlacementPlan.MaxMembers
-                ? throw Wrong(
+                ? throw CommandException.Usage(
                     $"a plan may have {PlacementPlan.MaxVoters} voters and {PlacementPlan.MaxMembers} members",
                     "make some voters standbys: three or five voters are enough for most clusters"
                 )
@@ -91,7 +90,7 @@ internal static class PlanCommand
             && TryNumber(numbers[0], out int voters)
             && (numbers.Length == 1 || TryNumber(numbers[1], out standbys))
             ? new PlannedDatacenter(parts[0], voters, standbys)
-            : throw Wrong($"'{text}' is no datacenter with its number of voters", Form);
+            : throw CommandException.Usage($"'{text}' is no datacenter with its number of voters", Form);
     }
 
     private static bool TryNumber(string text, out int number) =>
@@ -102,8 +101,6 @@ internal static class PlanCommand
         {
             "majority" => PlacementGoal.Majority,
             "two-datacenters" => PlacementGoal.TwoDatacenters,
-            _ => throw Wrong($"unknown placement goal {text}", "write majority or two-datacenters"),
+            _ => throw CommandException.Usage($"unknown placement goal {text}", "write majority or two-datacenters"),
         };
-
-    private static CommandException Wrong(string problem, string fix) => CommandException.Usage(problem, fix);
 }

@@ -58,6 +58,18 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
 
     public void Line(string text) => output.WriteLine(text);
 
+    public void LineOrJson(string line, IJsonOutput json)
+    {
+        if (IsJson)
+        {
+            Json(json);
+        }
+        else
+        {
+            Line(line);
+        }
+    }
+
     /// <summary>
     /// One of several facts about one thing, each on a line of its own: they differ too much in length for a table.
     /// </summary>

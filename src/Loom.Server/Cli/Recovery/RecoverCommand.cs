@@ -57,8 +57,7 @@ internal sealed class RecoverCommand
         command.Arguments.Add(recover.sources);
         recover.member.AddTo(command);
         command.AddOptions(recover.lost, recover.backup, recover.bump, recover.acceptRisk, recover.dryRun);
-        common.SetAction(command, recover.RunAsync);
-        return command;
+        return common.SetAction(command, recover.RunAsync);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)

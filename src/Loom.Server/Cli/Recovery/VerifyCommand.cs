@@ -22,7 +22,7 @@ internal static class VerifyCommand
         );
         command.Arguments.Add(path);
         BackupKeyOption key = new(command);
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             string name = parsed.GetValue(path)!;
             if (!File.Exists(name) && !Directory.Exists(name))
@@ -39,7 +39,6 @@ internal static class VerifyCommand
                     : VerifyDirectory(name, session.Data)
             );
         });
-        return command;
     }
 
     private static int VerifyBackup(string path, LoomBackupKeys? keys, CommandSession session)

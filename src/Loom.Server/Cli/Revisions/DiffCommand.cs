@@ -33,8 +33,7 @@ internal sealed class DiffCommand
             diff.exitCode,
         };
         diff.range.AddTo(command);
-        common.SetAction(command, diff.RunAsync);
-        return command;
+        return common.SetAction(command, diff.RunAsync);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)

@@ -27,7 +27,7 @@ internal static class HistoryCommand
             limit,
             revision,
         };
-        common.SetAction(command, async (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             long most = OptionValues.Positive(parsed, limit) ?? 100;
             RangeRequest read = new()
@@ -45,7 +45,6 @@ internal static class HistoryCommand
             Write(session, read.Key, changes);
             return changes.Kept.Count > 0 ? ExitCode.Ok : ExitCode.NotFound;
         });
-        return command;
     }
 
     private static async Task<Changes> ReadAsync(CommandSession session, ByteString key, long until, long most)
