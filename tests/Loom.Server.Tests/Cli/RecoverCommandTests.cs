@@ -31,6 +31,7 @@ internal sealed partial class RecoverCommandTests
     public void RemoveRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_runbook_leads_from_two_lost_datacenters_to_a_cluster_that_takes_writes()
     {
         using ProcessCluster cluster = new(["east1@east", "west1@west", "south1@south", "south2@south/standby"], root);
