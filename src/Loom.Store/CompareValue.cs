@@ -24,7 +24,7 @@ public readonly struct CompareValue
     public static Compare operator !=(CompareValue left, ReadOnlyMemory<byte> right) =>
         left.With(CompareResult.NotEqual, right);
 
-    /// <summary>Equal to a text, as a put stores it.</summary>
+    /// <summary>Equal to a text, as a put stores it. For a JSON string that another client wrote, compare bytes.</summary>
     public static Compare operator ==(CompareValue left, string right) => left == Bytes.OfText(right);
 
     /// <summary>Not equal to a text, as a put stores it (and the key exists).</summary>

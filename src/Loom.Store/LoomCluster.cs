@@ -2,12 +2,15 @@ using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.Store.Replica;
 
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
 internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 {
+    public StoreReplica Replica => access.Replica;
+
     public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
 
     /// <summary>Asks the members for facts that are not in the store, such as their disks, and responds to their requests.</summary>

@@ -5,7 +5,6 @@ using Loom.Store.Model;
 using Loom.Store.Reads;
 using Loom.Store.Rules;
 using Loom.Store.State;
-using Loom.Store.Transactions;
 
 namespace Loom.Store;
 
@@ -113,26 +112,6 @@ public sealed partial class LoomStore
         Access.RequireUser();
         Revision now = new(Replica.Machine.Revision);
         return TransactionReads.Current?.Pin(this, now) ?? now;
-    }
-
-    /// <summary>The reads of a read-only transaction, through the transaction whose function has made it.</summary>
-    private TransactionResult ReadThrough(TransactionReads reads, Transaction transaction)
-    {
-        if (transaction.Compares.Count > 0)
-        {
-            throw TransactionErrors.Unprotected("another transaction with conditions");
-        }
-
-        OperationResult[] results =
-        [
-            .. transaction.Success.Select(read => reads.Range(this, ((RangeOperation)read).Query)),
-        ];
-        return new TransactionResult
-        {
-            Revision = reads.Pin(this, new Revision(Replica.Machine.Revision)),
-            Succeeded = true,
-            Results = results,
-        };
     }
 
     /// <summary>

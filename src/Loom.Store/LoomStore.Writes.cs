@@ -69,7 +69,7 @@ public sealed partial class LoomStore
             ThrowIf(RequestChecks.CheckForm(transaction, Replica.Operations));
             if (TransactionReads.Current is { } running)
             {
-                return ReadThrough(running, transaction);
+                return running.Transact(this, transaction, new Revision(Replica.Machine.Revision));
             }
 
             await Access

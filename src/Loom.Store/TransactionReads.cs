@@ -7,18 +7,14 @@ namespace Loom.Store;
 /// writes. Each is noted for the commit (X1, X2). While the function runs, <see cref="Current"/> follows its awaits,
 /// so that a store can send its plain reads here. Safe from any thread.
 /// </summary>
-internal sealed class TransactionReads(ILoomStore store)
+internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 {
     private static readonly AsyncLocal<TransactionReads?> Running = new();
-
-    /// <summary>This thread reads the store for a transaction, and the store must not send that read back.</summary>
-    [ThreadStatic]
-    private static bool isFetching;
 
     private volatile bool hasEnded;
 
     /// <summary>The run whose function is the caller. A task that the function has left behind belongs to none.</summary>
-    public static TransactionReads? Current => Running.Value is { hasEnded: false } reads && !isFetching ? reads : null;
+    public static TransactionReads? Current => Running.Value is { hasEnded: false } reads ? reads : null;
 
     public ILoomStore Store => store;
 
@@ -45,10 +41,17 @@ internal sealed class TransactionReads(ILoomStore store)
     /// <summary>Until the calling async method returns, its calls belong to this run, or with null to none.</summary>
     public static void Enter(TransactionReads? reads) => Running.Value = reads;
 
+    /// <summary>
+    /// The current run, if it is on this decorator. Reads must join it above the decorator, which may change keys and
+    /// values. A <see cref="LoomStore"/> sends its reads here by itself.
+    /// </summary>
+    public static TransactionReads? OfDecorator(ILoomStore source) =>
+        source is not LoomStore && Current is { } reads && ReferenceEquals(reads.Store, source) ? reads : null;
+
     /// <summary>Refuses a write that a function makes beside its transaction.</summary>
     public static void ThrowIfInside(ILoomStore written)
     {
-        if (Current is { } reads && reads.IsOn(written))
+        if (Current is { } reads && reads.MayBeOn(written))
         {
             reads.TriedToWrite = true;
             throw TransactionErrors.WritesDirectly();
@@ -120,20 +123,27 @@ internal sealed class TransactionReads(ILoomStore store)
         }
     }
 
-    private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
-
-    private static RangeResult Fetch(ILoomStore source, RangeQuery query)
+    /// <summary>The reads of a read-only transaction that the function has made.</summary>
+    public TransactionResult Transact(ILoomStore source, Transaction transaction, Revision now)
     {
-        isFetching = true;
-        try
+        if (transaction.Compares.Count > 0)
         {
-            return source.RangeNow(query);
+            throw TransactionErrors.Unprotected("another transaction with conditions");
         }
-        finally
+
+        OperationResult[] results =
+        [
+            .. transaction.Success.Select(read => Range(source, ((RangeOperation)read).Query)),
+        ];
+        return new TransactionResult
         {
-            isFetching = false;
-        }
+            Revision = Pin(source, now),
+            Succeeded = true,
+            Results = results,
+        };
     }
+
+    private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
 
     /// <summary>The part of the range that a read with a limit has seen.</summary>
     private static KeyRange Seen(RangeQuery query, RangeResult stored) =>
@@ -162,13 +172,35 @@ internal sealed class TransactionReads(ILoomStore store)
         ReferenceEquals(store, other)
         || (store is LoomStore own && other is LoomStore view && own.Replica == view.Replica);
 
+    /// <summary>A decorator shows its replica by its cluster. If it wraps that too, it may be on any store.</summary>
+    private bool MayBeOn(ILoomStore other) =>
+        IsOn(other)
+        || (other is LoomStore bare && (store.Cluster is not LoomCluster cluster || cluster.Replica == bare.Replica));
+
+    private RangeResult Fetch(ILoomStore source, RangeQuery query)
+    {
+        // The store must not send this read back here, even if a decorator makes it later and on another thread.
+        TransactionReads? running = Running.Value;
+        Enter(null);
+        try
+        {
+            return source is ILoomReplica replica
+                ? replica.Range(query)
+                : source.RangeAsync(query, ReadConsistency.Local, ct).AsTask().GetAwaiter().GetResult();
+        }
+        finally
+        {
+            Enter(running);
+        }
+    }
+
     private void Begin(ILoomStore source)
     {
         ThrowIfEnded();
         HasRead = true;
         if (!IsOn(source))
         {
-            throw TransactionErrors.Unprotected("a read of another store");
+            throw TransactionErrors.Unprotected("a read of another store, or a direct read through a decorator");
         }
     }
 

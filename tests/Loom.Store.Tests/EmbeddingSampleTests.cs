@@ -29,9 +29,9 @@ internal sealed class EmbeddingSampleTests
             while (!hold.Lost.IsCancellationRequested) // Lost: its lease was not renewed, or its key was deleted
             {
                 // Not store.PutAsync: this write is applied only while this process holds the lock.
-                await hold.Store.PutAsync("jobs/cleanup/at", "17", ct);
+                await hold.Store.PutAsync("cleanup/at", "17", ct);
                 await hold.Store.TransactAsync(
-                    t => t.When(Conditions.Exists("jobs/cleanup/at")).Put("jobs/cleanup/by", "east1"),
+                    t => t.When(Conditions.Exists("cleanup/at")).Put("cleanup/by", "east1"),
                     ct
                 );
                 break;
@@ -39,7 +39,7 @@ internal sealed class EmbeddingSampleTests
         } // the next waiter has the lock at once
         // end
 
-        Assert.That(store.Get("jobs/cleanup/by"u8.ToArray()), Is.Not.Null);
+        Assert.That(store.Get("cleanup/by"u8.ToArray()), Is.Not.Null);
         RequireOnPage("lock");
     }
 
@@ -137,7 +137,7 @@ internal sealed class EmbeddingSampleTests
             using IHost host = builder.Build();
             await host.StartAsync(ct);
             ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
-            await Wait.UntilAsync(() => store.Get("jobs/cleanup/last"u8.ToArray()) is not null);
+            await Wait.UntilAsync(() => store.Get("cleanup/last"u8.ToArray()) is not null);
 
             // sample: health
             HealthReport ready = await host
@@ -212,7 +212,7 @@ internal sealed class EmbeddingSampleTests
         {
             while (true)
             {
-                await lead.Store.PutAsync("jobs/cleanup/last", lead.Token.ToString(), cancellationToken);
+                await lead.Store.PutAsync("cleanup/last", lead.Token.ToString(), cancellationToken);
                 log.LogInformation("cleaned up under {Token}", lead.Token);
                 await Task.Delay(TimeSpan.FromMinutes(1), cancellationToken);
             }

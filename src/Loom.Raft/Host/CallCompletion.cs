@@ -49,7 +49,9 @@ internal static class CallCompletion
             RaftException error = CallErrors.Of(
                 completion.Error,
                 completion.Known,
-                completion.Id.Session == 0 ? null : $"id {completion.Id.Session}/{completion.Id.Sequence}"
+                completion.Id.Session == 0
+                    ? null
+                    : $"write {completion.Id.Sequence} of this member's session {completion.Id.Session}"
             );
             error.Waited = history is null ? TimeSpan.Zero : TimeSpan.FromTicks((now - request.Began) / 100);
             call.Fail(error);

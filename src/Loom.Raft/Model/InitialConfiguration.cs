@@ -64,7 +64,10 @@ internal static class InitialConfiguration
                     0,
                     m.Name,
                     m.Datacenter,
-                    m.Role,
+                    // A list for joining may name learners. Their true roles come from the cluster.
+                    m.Role == MemberRole.Standby
+                        ? m.Role
+                        : MemberRole.Voter,
                     [.. m.PeerUrls],
                     []
                 ))
@@ -144,7 +147,7 @@ internal static class InitialConfiguration
         );
         errors.AddRange(
             listed
-                .Where(m => m.Role is not (MemberRole.Voter or MemberRole.Standby))
+                .Where(m => !options.JoinOnly && m.Role is not (MemberRole.Voter or MemberRole.Standby))
                 .Select(m =>
                     $"InitialCluster lists '{m.Name}' as {m.Role}: at formation there are voters and standbys."
                 )

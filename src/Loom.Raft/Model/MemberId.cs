@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Loom.Raft;
 
 /// <summary>Identity of one life of one data directory. Zero is no member.</summary>
@@ -8,6 +10,7 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>, IFo
     public static readonly MemberId None;
 
     /// <summary>True for <see cref="None"/>.</summary>
+    [JsonIgnore]
     public bool IsNone => Value == 0;
 
     /// <inheritdoc/>

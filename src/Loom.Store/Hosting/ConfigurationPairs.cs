@@ -1,4 +1,5 @@
 using System.Text;
+using Loom.Store.Model;
 
 namespace Loom.Store.Hosting;
 
@@ -8,11 +9,6 @@ namespace Loom.Store.Hosting;
 /// <param name="options">Prefix and separator.</param>
 internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
 {
-    private static readonly UTF8Encoding Strict = new(
-        encoderShouldEmitUTF8Identifier: false,
-        throwOnInvalidBytes: true
-    );
-
     // By the store's keys, in their order, because several of them may be one key of configuration: of those the last
     // counts, and when it is deleted the one before.
     private SortedDictionary<string, string> values = new(StringComparer.Ordinal);
@@ -86,7 +82,8 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
             );
         }
 
-        values[key] = value;
+        // Only the quoting that a put adds is removed. The quotes that another client wrote are part of its value.
+        values[key] = Bytes.Unquote(pair.Value.Span) is ['"', .., '"'] text ? text : value;
         return null;
     }
 
@@ -100,7 +97,7 @@ internal sealed class ConfigurationPairs(LoomConfigurationOptions options)
     {
         try
         {
-            return Strict.GetString(bytes.Span);
+            return Bytes.Strict.GetString(bytes.Span);
         }
         catch (DecoderFallbackException)
         {

@@ -153,7 +153,7 @@ public sealed class LoomBuilder
     )
     {
         ArgumentNullException.ThrowIfNull(payload);
-        return AddJobSchedule(queue, name, cron, LoomSerializer.Json<T>().Serialize(payload), options);
+        return AddJobSchedule(queue, name, cron, Typed.PlainValues.OfJob<T>().Serialize(payload), options);
     }
 
     /// <summary>

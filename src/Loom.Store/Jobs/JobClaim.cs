@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Loom.Store.Jobs;
 using Loom.Store.Typed;
@@ -53,6 +54,11 @@ public sealed class JobClaim : IAsyncDisposable
         ReadOnlyMemory<byte> progress,
         CancellationToken cancellationToken = default
     ) => await SaveAsync(progress, Nothing, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>Makes a token in place of the progress an error of the compiler.</summary>
+    [Obsolete("Pass the progress before the token. A claim lasts without heartbeats.", error: true)]
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ValueTask HeartbeatAsync(CancellationToken cancellationToken) => HeartbeatAsync(Progress, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step, so that a takeover neither repeats nor skips them.</summary>
     /// <param name="progress">For the next attempt. It is saved only if the transaction's conditions hold.</param>

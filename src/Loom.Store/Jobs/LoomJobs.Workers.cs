@@ -53,6 +53,9 @@ public sealed partial class LoomJobs
     private static TransactionRunner RunnerOf(ILoomStore store)
     {
         ArgumentNullException.ThrowIfNull(store);
-        return (transaction, token) => store.TransactAsync(transaction, null, token);
+        return (transaction, token) =>
+            transaction.IsReadOnly && TransactionReads.OfDecorator(store) is { } reads
+                ? new(reads.Transact(store, transaction, default))
+                : store.TransactAsync(transaction, null, token);
     }
 }

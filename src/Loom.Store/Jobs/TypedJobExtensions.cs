@@ -6,7 +6,7 @@ using Loom.Store.Typed;
 namespace Loom.Store;
 
 /// <summary>
-/// Payloads and progress as JSON. Each call is that of the same name with bytes, with its durability and errors.
+/// Payloads and progress as JSON; bytes stay as they are. Durability and errors are those of the call with bytes.
 /// A trimmed or native program passes the <see cref="JsonTypeInfo{T}"/> of its <c>JsonSerializerContext</c>.
 /// </summary>
 public static class TypedJobExtensions
@@ -18,7 +18,7 @@ public static class TypedJobExtensions
         TransactionBuilder transaction,
         T payload,
         JobOptions? options = null
-    ) => Checked(queue).Enqueue(transaction, LoomSerializer.Json<T>().Write(payload), options);
+    ) => Checked(queue).Enqueue(transaction, PlainValues.OfJob<T>().Write(payload), options);
 
     /// <summary>Adds a job to a transaction, and returns its id.</summary>
     public static string Enqueue<T>(
@@ -27,7 +27,7 @@ public static class TypedJobExtensions
         T payload,
         JsonTypeInfo<T> type,
         JobOptions? options = null
-    ) => Checked(queue).Enqueue(transaction, LoomSerializer.Json(type).Write(payload), options);
+    ) => Checked(queue).Enqueue(transaction, PlainValues.OfJob(type).Write(payload), options);
 
     /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -36,7 +36,7 @@ public static class TypedJobExtensions
         T payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Checked(queue).EnqueueAsync(LoomSerializer.Json<T>().Write(payload), options, cancellationToken);
+    ) => Checked(queue).EnqueueAsync(PlainValues.OfJob<T>().Write(payload), options, cancellationToken);
 
     /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
     public static ValueTask<EnqueueResult> EnqueueAsync<T>(
@@ -45,7 +45,7 @@ public static class TypedJobExtensions
         JsonTypeInfo<T> type,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Checked(queue).EnqueueAsync(LoomSerializer.Json(type).Write(payload), options, cancellationToken);
+    ) => Checked(queue).EnqueueAsync(PlainValues.OfJob(type).Write(payload), options, cancellationToken);
 
     /// <summary>Enqueues a job by itself, with the default options.</summary>
     [OverloadResolutionPriority(-1)]
@@ -65,25 +65,25 @@ public static class TypedJobExtensions
         T payload,
         JobScheduleOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Checked(queue).ScheduleAsync(name, cron, LoomSerializer.Json<T>().Write(payload), options, cancellationToken);
+    ) => Checked(queue).ScheduleAsync(name, cron, PlainValues.OfJob<T>().Write(payload), options, cancellationToken);
 
     /// <summary>The job's payload.</summary>
     /// <exception cref="LoomException">The payload is no value of this type.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static T GetPayload<T>(this JobClaim job) => Payload(Checked(job), LoomSerializer.Json<T>());
+    public static T GetPayload<T>(this JobClaim job) => Payload(Checked(job), PlainValues.OfJob<T>());
 
     /// <inheritdoc cref="GetPayload{T}(JobClaim)"/>
     public static T GetPayload<T>(this JobClaim job, JsonTypeInfo<T> type) =>
-        Payload(Checked(job), LoomSerializer.Json(type));
+        Payload(Checked(job), PlainValues.OfJob(type));
 
     /// <summary>The job's last progress. The default of the type if none was saved.</summary>
     /// <exception cref="LoomException">The progress is no value of this type.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static T? GetProgress<T>(this JobClaim job) => Progress(Checked(job), LoomSerializer.Json<T>());
+    public static T? GetProgress<T>(this JobClaim job) => Progress(Checked(job), PlainValues.OfJob<T>());
 
     /// <inheritdoc cref="GetProgress{T}(JobClaim)"/>
     public static T? GetProgress<T>(this JobClaim job, JsonTypeInfo<T> type) =>
-        Progress(Checked(job), LoomSerializer.Json(type));
+        Progress(Checked(job), PlainValues.OfJob(type));
 
     /// <summary>Saves progress.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -91,7 +91,7 @@ public static class TypedJobExtensions
         this JobClaim job,
         T progress,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob<T>().Write(progress), cancellationToken);
 
     /// <summary>Saves progress.</summary>
     public static ValueTask HeartbeatAsync<T>(
@@ -99,7 +99,7 @@ public static class TypedJobExtensions
         T progress,
         JsonTypeInfo<T> type,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob(type).Write(progress), cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -108,7 +108,7 @@ public static class TypedJobExtensions
         T progress,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob<T>().Write(progress), build, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
     [OverloadResolutionPriority(1)]
@@ -118,7 +118,7 @@ public static class TypedJobExtensions
         T progress,
         Func<TransactionBuilder, Task> build,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob<T>().Write(progress), build, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -127,7 +127,7 @@ public static class TypedJobExtensions
         T progress,
         Func<TransactionBuilder, ValueTask> build,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json<T>().Write(progress), build, cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob<T>().Write(progress), build, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
     public static ValueTask<TransactionResult> HeartbeatAsync<T>(
@@ -136,7 +136,7 @@ public static class TypedJobExtensions
         JsonTypeInfo<T> type,
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob(type).Write(progress), build, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
     [OverloadResolutionPriority(1)]
@@ -146,7 +146,7 @@ public static class TypedJobExtensions
         JsonTypeInfo<T> type,
         Func<TransactionBuilder, Task> build,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob(type).Write(progress), build, cancellationToken);
 
     /// <summary>Saves progress together with the writes of that step.</summary>
     public static ValueTask<TransactionResult> HeartbeatAsync<T>(
@@ -155,7 +155,7 @@ public static class TypedJobExtensions
         JsonTypeInfo<T> type,
         Func<TransactionBuilder, ValueTask> build,
         CancellationToken cancellationToken = default
-    ) => Checked(job).HeartbeatAsync(LoomSerializer.Json(type).Write(progress), build, cancellationToken);
+    ) => Checked(job).HeartbeatAsync(PlainValues.OfJob(type).Write(progress), build, cancellationToken);
 
     private static T Payload<T>(JobClaim job, ILoomSerializer<T> serializer) =>
         serializer.Read(job.Held.Keys.Payload.Text(job.Id), job.Payload);

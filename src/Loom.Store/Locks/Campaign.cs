@@ -104,6 +104,14 @@ internal sealed class Campaign
         }
         catch (OperationCanceledException exception)
         {
+            if (!lease.Lost.IsCancellationRequested && await Line.ObstacleAsync().ConfigureAwait(false) is { } obstacle)
+            {
+                string why = FenceErrors.InQueue(obstacle.Key) + " Delete it, or choose another name.";
+                throw cancellationToken.IsCancellationRequested
+                    ? new OperationCanceledException(why, exception, cancellationToken)
+                    : new InvalidOperationException(why);
+            }
+
             cancellationToken.ThrowIfCancellationRequested();
             throw lease.Lost.IsCancellationRequested
                 ? FenceErrors.ClaimLost(Line.KeyOf(lease.Id))

@@ -30,6 +30,9 @@ internal static class FenceErrors
             cause
         );
 
+    public static string InQueue(ReadOnlyMemory<byte> key) =>
+        $"The key {Encoding.UTF8.GetString(key.Span)} is no claim, but begins with the name of the lock and a '/'. Such a key blocks the lock for as long as it exists.";
+
     public static LoomException ClaimLost(ReadOnlyMemory<byte> key) =>
         new(
             LoomErrorCode.ClaimLost,

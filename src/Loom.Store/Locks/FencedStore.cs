@@ -46,6 +46,9 @@ public sealed class FencedStore
     /// <summary>The store behind the fence, for the reads and leases of typed writes.</summary>
     internal ILoomStore Unfenced => store;
 
+    /// <summary>The prefix of the lock's claims. Empty: it is not known, or the fence belongs to no lock.</summary>
+    internal ReadOnlyMemory<byte> Queue { get; init; }
+
     /// <summary>Puts a value; returns its revision.</summary>
     /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
     public async ValueTask<Revision> PutAsync(
@@ -107,6 +110,7 @@ public sealed class FencedStore
     )
     {
         ArgumentNullException.ThrowIfNull(transaction);
+        RequireOutsideQueue(new NestedOperation(transaction));
         await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
         TransactionResult result = await store
             .TransactAsync(fence.Around(transaction), null, cancellationToken)
@@ -142,6 +146,7 @@ public sealed class FencedStore
 
     private async ValueTask<TransactionResult> WriteAsync(Operation operation, CancellationToken cancellationToken)
     {
+        RequireOutsideQueue(operation);
         await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
         TransactionResult result = await store
             .TransactAsync(new Transaction([fence.Stands], [operation], []), null, cancellationToken)
@@ -200,6 +205,26 @@ public sealed class FencedStore
         }
 
         Volatile.Write(ref knowsEpoch, true);
+    }
+
+    private void RequireOutsideQueue(Operation operation)
+    {
+        if (!Queue.IsEmpty && operation is NestedOperation { Transaction: var nested })
+        {
+            foreach (Operation inner in nested.Success.Concat(nested.Failure))
+            {
+                RequireOutsideQueue(inner);
+            }
+        }
+        else if (
+            !Queue.IsEmpty
+            && operation is PutOperation { Key: var key }
+            && key.Span.StartsWith(Queue.Span)
+            && !key.Span.SequenceEqual(Token.Key.Span)
+        )
+        {
+            throw new ArgumentException(FenceErrors.InQueue(key) + " Nothing was applied. Choose another key.");
+        }
     }
 
     private FenceLostException Lost()

@@ -1,3 +1,4 @@
+using System.Text;
 using Loom.Store.Diagnostics;
 using Loom.Store.Locks;
 using Microsoft.Extensions.Logging;
@@ -37,7 +38,10 @@ public sealed class LockHandle : IAsyncDisposable
         this.log = log;
         Name = name;
         Token = new FencingToken(epoch, claim.CreateRevision, claim.Key);
-        Store = new FencedStore(store, Token, knowsEpoch: true, lost: OnRefused);
+        Store = new FencedStore(store, Token, knowsEpoch: true, lost: OnRefused)
+        {
+            Queue = Encoding.UTF8.GetBytes(name + "/"),
+        };
         watching = WatchAsync(since, stop.Token);
     }
 

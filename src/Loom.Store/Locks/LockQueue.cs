@@ -135,6 +135,24 @@ internal sealed class LockQueue
         return range.Pairs is [KeyValue leader] ? new LeaderSeen(leader, range.Revision) : null;
     }
 
+    /// <summary>The first key on this replica, if it is no claim. Null: it is one, or the replica cannot tell.</summary>
+    public async ValueTask<KeyValue?> ObstacleAsync()
+    {
+        try
+        {
+            // The claim of a longer name ends in the same way.
+            return
+                await FirstAsync(ReadConsistency.Local).ConfigureAwait(false) is { Leader: var first }
+                && !first.Key.Span.EndsWith(KeyOf(first.Lease).Span[(prefix.Length - 1)..])
+                ? first
+                : null;
+        }
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>
     /// Follows the claim that comes first. Returns it at once if there is one, then each time that another one comes
     /// first or the first one's value is put again. While the watch on a claim lives, none of its values is left out,

@@ -23,7 +23,10 @@ public sealed class LoomLock
     /// The lock of a name. Two names must not be each other's beginning up to a <c>/</c> (<see cref="LockQueue"/>).
     /// </summary>
     /// <param name="store">The store; this member needs to lead nothing.</param>
-    /// <param name="name">The claims' keys begin with it and a <c>/</c>.</param>
+    /// <param name="name">
+    /// The claims' keys begin with it and a <c>/</c>. Keep your data elsewhere: any other key there blocks the lock.
+    /// <see cref="LockHandle.Store"/> refuses to put one, with <see cref="ArgumentException"/>.
+    /// </param>
     /// <param name="options">Copied.</param>
     public LoomLock(ILoomStore store, string name, LoomLockOptions? options = null) =>
         candidacy = new Campaign(store, name, options);
@@ -43,6 +46,7 @@ public sealed class LoomLock
     /// As <see cref="AcquireAsync"/>, but waits for others no longer than <paramref name="timeout"/> (zero: not at
     /// all); null: another process held the lock all that time.
     /// </summary>
+    /// <exception cref="InvalidOperationException">A key that is no claim blocks the lock. The message names it.</exception>
     public async ValueTask<LockHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);

@@ -27,7 +27,7 @@ internal static class CommitLoop
         bool hasTurns = false;
         while (true)
         {
-            TransactionReads reads = new(store);
+            TransactionReads reads = new(store, ct);
             if (await TryBuildAsync(reads, function, attempts, ct).ConfigureAwait(false) is not { } commit)
             {
                 continue;

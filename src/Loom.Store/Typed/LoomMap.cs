@@ -89,7 +89,7 @@ public sealed partial class LoomMap<
     public TValue? Get(TKey key)
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = Store.GetNow(Layout.KeyOf(id));
+        KeyValue? pair = Source.Reader.Get(Layout.KeyOf(id));
         return Layout.ReadNewest(Source.Reader, id, ref pair);
     }
 
@@ -98,7 +98,7 @@ public sealed partial class LoomMap<
     public LoomRecord<TKey, TValue>? GetRecord(TKey key)
     {
         string id = Layout.IdOf(key);
-        return RecordOf(key, id, Store.GetNow(Layout.KeyOf(id)));
+        return RecordOf(key, id, Source.Reader.Get(Layout.KeyOf(id)));
     }
 
     /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
@@ -114,7 +114,13 @@ public sealed partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        return RecordOf(key, id, await Store.GetAsync(Layout.KeyOf(id), cancellationToken).ConfigureAwait(false));
+        return RecordOf(
+            key,
+            id,
+            await Source
+                .Reader.GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
+                .ConfigureAwait(false)
+        );
     }
 
     /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>
@@ -126,7 +132,9 @@ public sealed partial class LoomMap<
     )
     {
         string id = Layout.IdOf(key);
-        KeyValue? pair = await Store.GetAsync(Layout.KeyOf(id), consistency, cancellationToken).ConfigureAwait(false);
+        KeyValue? pair = await Source
+            .Reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken)
+            .ConfigureAwait(false);
         return Layout.ReadNewest(Source.Reader, id, ref pair);
     }
 

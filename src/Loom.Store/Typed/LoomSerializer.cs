@@ -22,7 +22,10 @@ public static class LoomSerializer
     /// </summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]
     public static ILoomSerializer<T> Json<T>() =>
-        Default<T>.Serializer ??= new RawBytes() as ILoomSerializer<T> ?? JsonDefaults.Serializer<T>();
+        Default<T>.Serializer ??=
+            typeof(T) == typeof(byte[]) || typeof(T) == typeof(ReadOnlyMemory<byte>)
+                ? RawBytes<T>.Exact!
+                : JsonDefaults.Serializer<T>();
 
     /// <summary>System.Text.Json with your options. They become read-only.</summary>
     [RequiresUnreferencedCode(Reflects), RequiresDynamicCode(Reflects)]

@@ -11,7 +11,7 @@ public static partial class LoomStoreExtensions
         this ILoomStore store,
         ReadOnlyMemory<byte> key,
         CancellationToken cancellationToken = default
-    ) => Checked(store).GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
+    ) => new Reader(Checked(store)).GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
 
     /// <inheritdoc cref="GetAsync(ILoomStore, ReadOnlyMemory{byte}, CancellationToken)"/>
     public static ValueTask<KeyValue?> GetAsync(
@@ -26,17 +26,18 @@ public static partial class LoomStoreExtensions
         string key,
         ReadConsistency consistency,
         CancellationToken cancellationToken = default
-    ) => Checked(store).GetAsync(KeyText.Bytes(key), consistency, cancellationToken);
+    ) => new Reader(Checked(store)).GetAsync(KeyText.Bytes(key), consistency, cancellationToken);
 
     /// <summary>Reads this replica, now. Returns null if the key is missing.</summary>
-    public static KeyValue? Get(this ILoomReplica store, string key) => Checked(store).Get(KeyText.Bytes(key));
+    public static KeyValue? Get(this ILoomReplica store, string key) =>
+        new Reader(Checked(store)).Get(KeyText.Bytes(key));
 
     /// <summary>Reads a range, linearizable. A <see cref="KeyRange"/> is a query, too.</summary>
     public static ValueTask<RangeResult> RangeAsync(
         this ILoomStore store,
         RangeQuery query,
         CancellationToken cancellationToken = default
-    ) => Checked(store).RangeAsync(query, ReadConsistency.Linearizable, cancellationToken);
+    ) => new Reader(Checked(store)).RangeAsync(query, ReadConsistency.Linearizable, cancellationToken);
 
     /// <summary>Puts a value without a lease; returns its revision.</summary>
     public static ValueTask<Revision> PutAsync(

@@ -13,6 +13,9 @@ namespace Loom.Store;
 /// <para>A key is its UTF-8 bytes. Text and bytes are stored as they are. Any other value is its JSON
 /// (<see cref="LoomSerializer.Json{T}()"/>), so every client can read it. Trimmed and native programs use the overloads
 /// with a <see cref="JsonTypeInfo{T}"/>. Do not write the keys of a <see cref="LoomMap{TKey, TValue}"/> with these calls.</para>
+/// <para>A stored value that is exactly one JSON string reads as text without its quotes, also if another client wrote
+/// it. Read such a value as <c>byte[]</c>. Bytes that are a Base64 string in quotes are decoded by a call with a nullable
+/// type or a <see cref="JsonTypeInfo{T}"/>. Such a call refuses to write them, with <see cref="NotSupportedException"/>.</para>
 /// <para>Under a fence, each write throws <see cref="FenceLostException"/> and changes nothing once the lock is lost.</para>
 /// <para>In a transaction, each write counts as one operation, and values are not split into chunks. Reads need
 /// <c>CommitAsync</c>, <c>CompleteAsync</c> or <c>HeartbeatAsync</c>, and throw <see cref="InvalidOperationException"/>
@@ -128,6 +131,7 @@ public static partial class LoomStoreExtensions
     ) => PlainRecords.AddAsync(Writer.Of(store), key, amount, cancellationToken);
 
     /// <summary>Deletes a key. Returns whether it was there.</summary>
+    /// <remarks>This reads the key, too. A user who may only write passes <c>KeyRange.Single(key)</c>.</remarks>
     public static ValueTask<bool> DeleteAsync(
         this ILoomStore store,
         string key,

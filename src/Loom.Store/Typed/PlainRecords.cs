@@ -19,6 +19,12 @@ internal static class PlainRecords
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(key);
+        if (TransactionReads.OfDecorator(store) is not null)
+        {
+            KeyValue? pair = store.Get(key);
+            revision = pair?.ModRevision ?? default;
+            return pair is null ? default : serializer.Read(key, pair.Value);
+        }
 
         // Taken away while they are used: the serializer is the caller's code, and may read, too.
         Buffers buffers = spare ?? new Buffers();
@@ -48,8 +54,7 @@ internal static class PlainRecords
         CancellationToken ct
     )
     {
-        ArgumentNullException.ThrowIfNull(store);
-        KeyValue? pair = await store.GetAsync(KeyText.Bytes(key), consistency, ct).ConfigureAwait(false);
+        KeyValue? pair = await store.GetAsync(key, consistency, ct).ConfigureAwait(false);
         return pair is null ? default : serializer.Read(key, pair.Value);
     }
 
@@ -148,10 +153,18 @@ internal static class PlainRecords
         KeyValue? old = reader.Get(bytes);
         T? value = update(old is null ? default : serializer.Read(key, old.Value));
 
+        // Text and bytes have two spellings. A value that the function has not changed keeps the one that it has.
+        ReadOnlyMemory<byte> Stored(byte[] next) =>
+            old is not null
+            && serializer is PlainValues or RawBytes<T>
+            && next.AsSpan().SequenceEqual(serializer.Write(serializer.Read(key, old.Value)))
+                ? old.Value
+                : next;
+
         // The put keeps the lease without naming it. To name it, a user needs rights to all keys that share it.
         Operation write = value is null
             ? new DeleteOperation(KeyRange.Single(bytes))
-            : new PutOperation(bytes, serializer.Write(value)) { IgnoreLease = old is { Lease: not 0 } };
+            : new PutOperation(bytes, Stored(serializer.Write(value))) { IgnoreLease = old is { Lease: not 0 } };
         return (new Transaction([ModRevision(bytes) == (old?.ModRevision ?? default)], [write], []), value);
     }
 

@@ -1,54 +1,39 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Model;
 
 namespace Loom.Store.Typed;
 
 /// <summary>
 /// The values of keys outside of a map. Text and bytes stay as they are, so that other clients and the configuration
-/// read what the caller wrote. All else is JSON.
+/// read what the caller wrote. All else is JSON. The payload of a job differs in that its text is JSON, too.
 /// </summary>
-internal sealed class PlainValues
-    : ILoomSerializer<string>,
-        ILoomSerializer<Memory<byte>>,
-        ILoomSerializer<ArraySegment<byte>>
+internal sealed class PlainValues : ILoomSerializer<string>
 {
+    private static readonly PlainValues Text = new();
+
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static ILoomSerializer<T> Of<T>() => Own<T>.Serializer ?? LoomSerializer.Json<T>();
+    public static ILoomSerializer<T> Of<T>() => Own<T>() ?? OfJob<T>();
 
-    public static ILoomSerializer<T> Of<T>(JsonTypeInfo<T> type) => Own<T>.Serializer ?? LoomSerializer.Json(type);
+    public static ILoomSerializer<T> Of<T>(JsonTypeInfo<T> type) => Own<T>() ?? OfJob(type);
 
-    public byte[] Serialize(string value) => Model.Bytes.OfText(value);
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ILoomSerializer<T> OfJob<T>() =>
+        RawBytes<T>.OrBase64 is { } bytes && typeof(T) != typeof(byte[]) && typeof(T) != typeof(ReadOnlyMemory<byte>)
+            ? bytes
+            : LoomSerializer.Json<T>();
 
-    public byte[] Serialize(Memory<byte> value) => value.ToArray();
+    /// <summary>A converter of the caller's own keeps its format.</summary>
+    public static ILoomSerializer<T> OfJob<T>(JsonTypeInfo<T> type) =>
+        RawBytes<T>.OrBase64 is { } bytes && type?.Options.Converters.Any(own => own.CanConvert(typeof(T))) == false
+            ? bytes
+            : LoomSerializer.Json(type!);
 
-    public byte[] Serialize(ArraySegment<byte> value) => [.. value];
+    public byte[] Serialize(string value) => Bytes.OfText(value);
 
-    string ILoomSerializer<string>.Deserialize(ReadOnlyMemory<byte> bytes) =>
-        Unquote(bytes.Span) ?? KeyText.Strict.GetString(bytes.Span);
+    public string Deserialize(ReadOnlyMemory<byte> bytes) =>
+        Bytes.Unquote(bytes.Span) ?? Bytes.Strict.GetString(bytes.Span);
 
-    Memory<byte> ILoomSerializer<Memory<byte>>.Deserialize(ReadOnlyMemory<byte> bytes) => bytes.ToArray();
-
-    ArraySegment<byte> ILoomSerializer<ArraySegment<byte>>.Deserialize(ReadOnlyMemory<byte> bytes) => bytes.ToArray();
-
-    /// <summary>Null: the bytes are not exactly one JSON string.</summary>
-    private static string? Unquote(ReadOnlySpan<byte> bytes)
-    {
-        try
-        {
-            Utf8JsonReader reader = new(bytes);
-            return bytes is [(byte)'"', .., (byte)'"'] && reader.Read() && reader.BytesConsumed == bytes.Length
-                ? reader.GetString()
-                : null;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
-
-    private static class Own<T>
-    {
-        public static readonly ILoomSerializer<T>? Serializer = new PlainValues() as ILoomSerializer<T>;
-    }
+    private static ILoomSerializer<T>? Own<T>() =>
+        typeof(T) == typeof(Memory<byte>) ? RawBytes<T>.Exact : Text as ILoomSerializer<T>;
 }

@@ -3,6 +3,8 @@ namespace Loom.Store.Typed;
 /// <summary>Where typed reads go: to the store, or through a transaction on it.</summary>
 internal readonly record struct Reader(ILoomStore Store, TransactionReads? Transaction = null)
 {
+    private TransactionReads? Run => Transaction ?? TransactionReads.OfDecorator(Store);
+
     /// <param name="builder">The transaction.</param>
     /// <param name="what">The subject of the error, if the transaction cannot read.</param>
     public static Reader Of(TransactionBuilder builder, string what)
@@ -12,12 +14,15 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
         return new Reader(reads.Store, reads);
     }
 
-    public KeyValue? Get(ReadOnlyMemory<byte> key) =>
-        Transaction is null ? Store.GetNow(key) : Transaction.Get(Store, key);
+    public KeyValue? Get(ReadOnlyMemory<byte> key) => Run is { } run ? run.Get(Store, key) : Store.GetNow(key);
 
-    public RangeResult Range(RangeQuery query) => Transaction?.Range(Store, query) ?? Store.RangeNow(query);
+    public RangeResult Range(RangeQuery query) => Run?.Range(Store, query) ?? Store.RangeNow(query);
 
     /// <summary>A transaction waits for nothing: its commit finds a stale read out.</summary>
+    public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, ReadConsistency consistency, CancellationToken ct) =>
+        Run is null ? Store.GetAsync(key, consistency, ct) : new(Get(key));
+
+    /// <inheritdoc cref="GetAsync"/>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>
-        Transaction is null ? Store.RangeAsync(query, consistency, ct) : new(Range(query));
+        Run is null ? Store.RangeAsync(query, consistency, ct) : new(Range(query));
 }

@@ -10,7 +10,12 @@ internal static class Serializers
     public static byte[] Write<T>(this ILoomSerializer<T> serializer, T value) =>
         value is null
             ? throw new ArgumentNullException(nameof(value), "A record cannot be null. Delete its key instead.")
-            : serializer.Serialize(value);
+        : value is CancellationToken
+            ? throw new ArgumentException(
+                "A cancellation token is no value. Pass the value before the token.",
+                nameof(value)
+            )
+        : serializer.Serialize(value);
 
     public static T Read<T>(this ILoomSerializer<T> serializer, string key, ReadOnlyMemory<byte> bytes)
     {
@@ -68,17 +73,4 @@ internal sealed class MessagePackValues<T>(MessagePackSerializerOptions options)
 
     public T Deserialize(ReadOnlyMemory<byte> bytes) =>
         MessagePackSerializer.Deserialize<T>(bytes, options) ?? throw new FormatException("The value is null.");
-}
-
-/// <summary>Bytes stay bytes. As JSON they would be base64, which a caller of the untyped calls does not expect.</summary>
-internal sealed class RawBytes : ILoomSerializer<byte[]>, ILoomSerializer<ReadOnlyMemory<byte>>
-{
-    public byte[] Serialize(byte[] value) => [.. value];
-
-    public byte[] Serialize(ReadOnlyMemory<byte> value) => value.ToArray();
-
-    byte[] ILoomSerializer<byte[]>.Deserialize(ReadOnlyMemory<byte> bytes) => bytes.ToArray();
-
-    ReadOnlyMemory<byte> ILoomSerializer<ReadOnlyMemory<byte>>.Deserialize(ReadOnlyMemory<byte> bytes) =>
-        bytes.ToArray();
 }

@@ -82,6 +82,20 @@ public sealed class MembershipTests
         await cluster["a"].WaitAsync(_ => UrlOf(cluster["a"], "d") == cluster.List[3].PeerUrls[0], RealCluster.Soon());
     }
 
+    [Test]
+    public async Task A_new_member_may_list_the_members_with_the_roles_that_they_have()
+    {
+        await using RealCluster cluster = await OfThreeAsync();
+        await cluster["a"].ChangeMembersAsync(new([Add(cluster, "d", MemberRole.Learner)]), RealCluster.Soon());
+        RaftNode joined = await cluster.StartAsync("d", o =>
+        {
+            o.JoinOnly = true;
+            o.InitialCluster = [.. cluster.List.Take(3), cluster.List[3] with { Role = MemberRole.Learner }];
+        });
+        await joined.WaitAsync(status => status.AppliedIndex > 0, RealCluster.Soon());
+        Assert.That(Roles(cluster["a"]), Is.EqualTo("a:Voter b:Voter c:Voter d:Learner"));
+    }
+
     /// <summary>No member dials it, so it must find a quorum and the leader by itself.</summary>
     [TestCase("a", TestName = "A new member at another address lists one member")]
     [TestCase("b", TestName = "A new member at another address lists one member, and the first member is gone")]

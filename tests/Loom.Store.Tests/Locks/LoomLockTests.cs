@@ -48,6 +48,56 @@ internal sealed class LoomLockTests
     }
 
     [Test]
+    public async Task The_holder_cannot_put_a_key_into_the_queue_of_its_lock()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await using LockHandle held = await new LoomLock(store, "report").AcquireAsync();
+        Transaction put = new([], [], [new PutOperation("report/state"u8.ToArray(), Key)]);
+        Func<Task>[] writes =
+        [
+            async () => await held.Store.PutAsync("report/state", "done"),
+            async () => await held.Store.AddAsync("report/state", 1),
+            async () => await held.Store.CommitAsync(t => t.Put("report/state", 1)),
+            async () => await held.Store.TransactAsync(t => t.Nested(put)),
+        ];
+
+        foreach (Func<Task> write in writes)
+        {
+            Assert.That(() => write(), Throws.ArgumentException.With.Message.Contains("report/state"));
+        }
+
+        await held.ProclaimAsync(Key);
+        await held.Store.PutAsync("report-state", "done");
+        Assert.That(await held.Store.DeleteAsync("report/state"), Is.False);
+    }
+
+    [Test]
+    public async Task A_wait_that_ends_behind_a_key_that_is_no_claim_names_it()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomLock report = new(store, "report");
+        await using (await new LoomLock(store, "report/daily").AcquireAsync())
+        {
+            Assert.That(await report.TryAcquireAsync(TimeSpan.Zero), Is.Null, "a longer name's claim is a claim");
+        }
+
+        await store.PutAsync("report/state", "done");
+        Assert.That(
+            async () => await report.TryAcquireAsync(TimeSpan.Zero),
+            Throws.InvalidOperationException.With.Message.Contains("report/state")
+        );
+
+        using CancellationTokenSource stop = new();
+        Task waiting = report.AcquireAsync(stop.Token).AsTask();
+        await Wait.UntilAsync(() => store.Status.Watches == 2);
+        await stop.CancelAsync();
+        Assert.That(
+            () => waiting,
+            Throws.InstanceOf<OperationCanceledException>().With.Message.Contains("report/state")
+        );
+    }
+
+    [Test]
     public async Task Contenders_hold_one_after_the_other_in_the_order_of_their_claims_and_leave_nothing_behind()
     {
         const int Contenders = 12;

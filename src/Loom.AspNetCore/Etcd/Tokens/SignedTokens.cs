@@ -1,4 +1,4 @@
-using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Loom.Store;
@@ -60,20 +60,23 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
             return null;
         }
 
+        // The handler would turn a time in quotes into a number. RFC 7519 allows only numbers.
+        using JsonDocument payload = JsonDocument.Parse(Base64UrlEncoder.DecodeBytes(signed.EncodedPayload));
+        JsonElement claims = payload.RootElement;
         double now = time.GetUtcNow().ToUnixTimeMilliseconds() / 1000.0;
         return
-            now < Number(signed, "exp", absent: double.MaxValue)
-            && now >= Number(signed, "nbf", absent: 0)
+            now < Number(claims, "exp", absent: double.MaxValue)
+            && now >= Number(claims, "nbf", absent: 0)
             && signed.TryGetPayloadValue("username", out object user)
             && user is string { Length: > 0 } name
-            && Number(signed, "revision", absent: null) is { } revision
+            && Number(claims, "revision", absent: null) is { } revision
             ? LoomIdentity.OfUser(name, (long)revision)
             : null;
     }
 
     /// <summary>Null: the claim is no number.</summary>
-    private static double? Number(JsonWebToken token, string name, double? absent) =>
-        !token.TryGetPayloadValue(name, out object claim) ? absent
-        : claim is int or long or double or decimal ? Convert.ToDouble(claim, CultureInfo.InvariantCulture)
+    private static double? Number(JsonElement claims, string name, double? absent) =>
+        !claims.TryGetProperty(name, out JsonElement claim) ? absent
+        : claim.ValueKind == JsonValueKind.Number && claim.TryGetDouble(out double number) ? number
         : null;
 }

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
@@ -78,6 +79,24 @@ internal sealed class SignedTokensTests
             Assert.That(checker.Read(token), Is.Not.Null);
             Assert.That(() => checker.Issue("ann", 7), Throws.TypeOf<RpcException>());
         }
+    }
+
+    [TestCase("\"exp\":9999999999", true)]
+    [TestCase("\"exp\":\"9999999999\"", false)]
+    [TestCase("\"nbf\":1", true)]
+    [TestCase("\"nbf\":\"1\"", false)]
+    [TestCase("\"jti\":\"17\"", true)]
+    [TestCase("\"jti\":17", false)]
+    public void A_registered_claim_must_have_its_standard_type(string claim, bool isGood)
+    {
+        static string Encode(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
+        string signed = Encode("""{"alg":"HS256"}""") + "." + Encode($$"""{"username":"ann","revision":3,{{claim}}}""");
+        byte[] signature = HMACSHA256.HashData(
+            File.ReadAllBytes(At("secret") + ".key"),
+            Encoding.UTF8.GetBytes(signed)
+        );
+        SignedTokens tokens = SignedTokensText.Read($"jwt,sign-method=HS256,priv-key={At("secret")}.key", "");
+        Assert.That(tokens.Read(signed + "." + Base64Url.EncodeToString(signature)) is not null, Is.EqualTo(isGood));
     }
 
     [TestCase("jwt", "sign-method")]
