@@ -141,8 +141,13 @@ internal sealed class RaftCore
         }
     }
 
-    /// <summary>N5: no leader (a leader: no CommitQuorum) heard for 3E.</summary>
-    public bool NoQuorum(long now) => now - state.LeaderHeardAt > 3 * state.ElectionTimeout;
+    /// <summary>
+    /// N5: no leader (a leader: no CommitQuorum) heard for 3E. A single voter that leads is its own quorum, also after a
+    /// pause.
+    /// </summary>
+    public bool NoQuorum(long now) =>
+        now - state.LeaderHeardAt > 3 * state.ElectionTimeout
+        && !(state.Role == RaftRole.Leader && state.Quorum.IsSoleVoter(state.Quorum.PositionOf(state.Self)));
 
     /// <summary>A transfer is under way here (E6): proposals are refused until it ends.</summary>
     public bool Transferring => leader.Transferring;

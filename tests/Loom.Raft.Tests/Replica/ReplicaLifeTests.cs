@@ -53,6 +53,20 @@ public sealed class ReplicaLifeTests
     }
 
     [Test]
+    public void A_single_voter_has_its_quorum_after_a_long_pause()
+    {
+        ReplicaCluster cluster = new(1);
+        ReplicaNode alone = cluster.WaitForLeader();
+        cluster.Settle(alone);
+        alone.Alive = false;
+        cluster.Run(5000);
+        alone.Alive = true;
+        Raft.Replica.ReadRequest read = alone.Read();
+        cluster.Run(10);
+        Assert.That(alone.CompletionOf(read)!.Value.Error, Is.EqualTo((RaftErrorCode)0));
+    }
+
+    [Test]
     public void A_deposed_leader_serves_no_barrier()
     {
         ReplicaCluster cluster = new(3);
