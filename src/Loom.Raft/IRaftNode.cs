@@ -1,3 +1,5 @@
+using Loom.Raft.Model;
+
 namespace Loom.Raft;
 
 /// <summary>
@@ -14,7 +16,15 @@ internal interface IRaftNode : IAsyncDisposable
         CancellationToken cancellationToken = default
     );
 
-    ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default);
+    /// <summary>A barrier that asks the leader (R1). It neither uses a read lease nor asks for one.</summary>
+    ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>The read lease that is valid now, or null. The call makes this member ask for one, or keep it.</summary>
+    ReadLease? TakeReadLease() => null;
+
+    /// <summary>Completes once the entry that a lease has named is applied here. Under a new leader it asks that one.</summary>
+    ValueTask<long> WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>
+        ReadIndexAsync(cancellationToken);
 
     ValueTask TransferLeadershipAsync(MemberId target = default, CancellationToken cancellationToken = default);
 
@@ -23,7 +33,7 @@ internal interface IRaftNode : IAsyncDisposable
     /// <summary>
     /// Captures the state of this replica as it stands, for a backup: cheap, and the replica goes on. The caller
     /// disposes of it.
-    /// It holds what this replica has applied: ask for <see cref="ReadBarrierAsync"/> first to have everything in it
+    /// It holds what this replica has applied: ask for <see cref="ReadIndexAsync"/> first to have everything in it
     /// that was acknowledged before.
     /// </summary>
     /// <exception cref="RaftException">Overloaded: two are held already. NoQuorum: the cluster has not formed, or

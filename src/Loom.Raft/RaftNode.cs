@@ -180,11 +180,23 @@ public sealed class RaftNode : IRaftNode
 
     /// <summary>
     /// Linearizable barrier: completes once this replica has applied everything that was committed before the call.
-    /// Returns the read index.
+    /// Returns the read index. With a read lease (<see cref="Configuration.ReadLeaseDuration"/>) it sends no packet.
     /// </summary>
     /// <exception cref="RaftException">NoQuorum, DeadlineExceeded, Stopped, Failed.</exception>
     public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
-        host.IsFormed ? ReadBarrier(cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
+        host.TakeReadLease() is not { } lease ? ReadIndexAsync(cancellationToken)
+        : lease.Index <= lease.Applied && !cancellationToken.IsCancellationRequested ? new(lease.Index)
+        : ReadBarrier((lease.Term, lease.Index), cancellationToken);
+
+    /// <inheritdoc/>
+    ValueTask<long> IRaftNode.ReadIndexAsync(CancellationToken cancellationToken) => ReadIndexAsync(cancellationToken);
+
+    /// <inheritdoc/>
+    ReadLease? IRaftNode.TakeReadLease() => host.TakeReadLease();
+
+    /// <inheritdoc/>
+    ValueTask<long> IRaftNode.WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>
+        ReadBarrier((lease.Term, index), cancellationToken);
 
     /// <summary>
     /// Hands leadership to a voter: the named one, or the best one when none is named. Completes when another member
@@ -220,7 +232,7 @@ public sealed class RaftNode : IRaftNode
         ArgumentNullException.ThrowIfNull(change);
 
         // The change is checked by the members as this replica knows them, so it must know the newest.
-        _ = await ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+        _ = await ReadIndexAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Changes.TryRent() ?? throw Overloaded();
         if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, Deadline(), call))))
         {
@@ -312,14 +324,17 @@ public sealed class RaftNode : IRaftNode
         return task;
     }
 
-    private ValueTask<long> ReadBarrier(CancellationToken cancellationToken)
+    private ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken) =>
+        host.IsFormed ? ReadBarrier(default, cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
+
+    private ValueTask<long> ReadBarrier((long Term, long Index) leased, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
         {
             return ValueTask.FromException<long>(CallErrors.CancelledBefore());
         }
         Call<long> call = host.Calls.Reads.Rent();
-        ReadRequest request = new(Deadline(), call);
+        ReadRequest request = new(Deadline(), call) { Leased = leased };
         ValueTask<long> task = call.Task;
         if (cancellationToken.CanBeCanceled)
         {
@@ -359,7 +374,7 @@ public sealed class RaftNode : IRaftNode
     private async ValueTask<long> ReadBarrierOnceFormedAsync(CancellationToken cancellationToken)
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await ReadBarrier(cancellationToken).ConfigureAwait(false);
+        return await ReadBarrier(default, cancellationToken).ConfigureAwait(false);
     }
 
     private static RaftException Overloaded() => CallErrors.Of(RaftErrorCode.Overloaded, WriteOutcome.NotApplied);

@@ -60,7 +60,7 @@ public sealed partial class LoomStore
             return transaction.Get(this, key);
         }
 
-        await Access.WaitAsync(consistency, cancellationToken).ConfigureAwait(false);
+        await Access.WaitAsync(consistency, new ReadScope(KeyRange.Single(key)), cancellationToken).ConfigureAwait(false);
         return Get(key);
     }
 
@@ -101,7 +101,7 @@ public sealed partial class LoomStore
             return transaction.Range(this, query);
         }
 
-        await Access.WaitAsync(consistency, cancellationToken).ConfigureAwait(false);
+        await Access.WaitAsync(consistency, ReadScope.Of(query, Replica.Machine.Revision), cancellationToken).ConfigureAwait(false);
         return Range(query);
     }
 
@@ -113,6 +113,9 @@ public sealed partial class LoomStore
         Revision now = new(Replica.Machine.Revision);
         return TransactionReads.Current?.Pin(this, now) ?? now;
     }
+
+    /// <inheritdoc cref="Replica.StoreReplica.ConfirmAsync"/>
+    internal ValueTask ConfirmAsync(CancellationToken cancellationToken) => Replica.ConfirmAsync(cancellationToken);
 
     /// <summary>
     /// A read for a caller (A2). It is checked before, and by the newest users and roles after. It begins again where

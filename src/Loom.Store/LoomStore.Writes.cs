@@ -2,6 +2,7 @@ using System.ComponentModel;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.Store.Reads;
 using Loom.Store.Rules;
 
 namespace Loom.Store;
@@ -73,7 +74,7 @@ public sealed partial class LoomStore
             }
 
             await Access
-                .WaitAsync(readOnlyConsistency ?? ReadConsistency.Linearizable, cancellationToken)
+                .WaitAsync(readOnlyConsistency ?? ReadConsistency.Linearizable, ReadScope.Of(transaction, Replica.Machine.Revision), cancellationToken)
                 .ConfigureAwait(false);
             return Read(
                 transaction,

@@ -246,7 +246,7 @@ internal static class LoomStoreFactory
         {
             try
             {
-                await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+                await ((IRaftNode)node).ReadIndexAsync(cancellationToken).ConfigureAwait(false);
                 return;
             }
             catch (RaftException error) when (error.Code == RaftErrorCode.Failed && node.Status.Failure is not null)

@@ -12,6 +12,19 @@ internal static class ReplicaCalls
 
     public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
 
+    /// <inheritdoc cref="LoomStore.ConfirmAsync"/>
+    public static async ValueTask ConfirmAsync(this ILoomStore store, CancellationToken cancellationToken)
+    {
+        if (store is LoomStore own)
+        {
+            await own.ConfirmAsync(cancellationToken).ConfigureAwait(false);
+        }
+        else
+        {
+            await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>
     /// A read inside a synchronous function of the caller, such as an update. A store that is no replica blocks the
     /// thread until its response is there.

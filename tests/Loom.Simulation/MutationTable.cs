@@ -105,8 +105,8 @@ internal static partial class MutationTable
                     return;
                 }
 
-                ulong shift =
-                    NeedsCounters(names[i]) && from < Swarm.FirstWithCounters ? Swarm.FirstWithCounters - 1 : 0;
+                ulong first = FirstSeedFor(names[i]);
+                ulong shift = from < first ? first - 1 : 0;
                 for (ulong seed = from + shift; seed <= seeds + shift && found[i] is null; seed += step)
                 {
                     SeedReport report = Run(names[i], seed);
@@ -139,9 +139,10 @@ internal static partial class MutationTable
         return found.Any(f => f is null) ? 1 : 0;
     }
 
-    private static bool NeedsCounters(string mutation) =>
-        mutation.StartsWith("E9-", StringComparison.Ordinal)
-        || mutation is "R1-by-commit-index" or "R1-any-sender-confirms";
+    private static ulong FirstSeedFor(string mutation) =>
+        mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
+        : mutation.StartsWith("E9-", StringComparison.Ordinal) || mutation is "R1-by-commit-index" or "R1-any-sender-confirms" ? Swarm.FirstWithCounters
+        : 1;
 
     private static string FindRoot([CallerFilePath] string here = "") =>
         Path.GetFullPath(Path.Combine(Path.GetDirectoryName(here)!, "..", ".."));

@@ -176,7 +176,7 @@ internal sealed class ImmediateNode : IRaftNode
     }
 
     /// <inheritdoc/>
-    public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default)
+    public ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
         lock (gate)

@@ -153,7 +153,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         bool isSerializable,
         TRead read,
         Func<TRead, ReadConsistency, ValueTask<TResult>> run
-    ) => isSerializable ? ReadHereAsync(read, run) : run(read, ReadConsistency.Linearizable);
+    ) => isSerializable ? ReadHereAsync(read, run) : run(read, ReadConsistency.WholeStore);
 
     /// <summary>
     /// A serializable read may ask for a revision that is not applied here yet. Another member may have given it to the
@@ -172,7 +172,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         }
         catch (LoomException future) when (future.Code == LoomErrorCode.FutureRevision)
         {
-            return await run(read, ReadConsistency.Linearizable);
+            return await run(read, ReadConsistency.WholeStore);
         }
     }
 }

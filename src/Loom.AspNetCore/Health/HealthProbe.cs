@@ -109,7 +109,7 @@ internal sealed class HealthProbe(ILoomReplica store)
         deadline.CancelAfter(timeout);
         try
         {
-            await store.ReadBarrierAsync(deadline.Token);
+            await store.ConfirmAsync(deadline.Token);
             return null;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)

@@ -189,6 +189,7 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
                 Members = hello.Initial,
                 OutgoingVoters = [],
                 FeatureLevel = FeatureLevel.First,
+                ReadLeaseDuration = TimeSpan.Zero,
             };
             if (InitialConfiguration.ClusterId(first, identity.Token, hello.Origin) == newest.ClusterId)
             {

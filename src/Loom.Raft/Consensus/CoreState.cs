@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Model;
 using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus;
@@ -59,6 +60,15 @@ internal sealed class CoreState(
 
     /// <summary>The newest term that is surely flushed: a message of a later one waits for the flush (L8).</summary>
     public long TermOnDisk { get; set; } = hardState.Term;
+
+    /// <summary>This member has readers (<see cref="ReadLeaseWanted"/>).</summary>
+    public bool WantsReadLease { get; set; }
+
+    /// <summary>Before this time the member neither votes nor campaigns, in any term or role (G1).</summary>
+    public long PromisedUntil { get; private set; } = long.MinValue;
+
+    /// <summary>Of the configuration in force, ns; 0: there are no read leases.</summary>
+    public long ReadLeaseDuration => Quorum.Configuration.ReadLeaseDuration.Ticks * 100;
 
     public MemberId Self => Options.Self;
 
@@ -134,6 +144,32 @@ internal sealed class CoreState(
     /// to be committed.
     /// </summary>
     public void Recover(long commitHint) => Commit = Math.Max(Log.Log.BaseIndex, Math.Min(commitHint, Log.LastIndex));
+
+    /// <summary>Promises to elect no other leader for the duration of a read lease (G1).</summary>
+    public void Promise() => PromisedUntil = Math.Max(PromisedUntil, Now + ReadLeaseDuration);
+
+    /// <summary>
+    /// At the start: the former process may have promised a moment ago (G1). It did so under a configuration of this log.
+    /// Where a later one is committed, all leases of the earlier one have ended (G5).
+    /// </summary>
+    public void RecoverPromise()
+    {
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("G1-restart-forgets-promise"))
+        {
+            return;
+        }
+#endif
+        IReadOnlyList<ConfigurationAt> all = Configurations.All;
+        for (int i = 0; i < all.Count; i++)
+        {
+            long duration = all[i].Configuration.ReadLeaseDuration.Ticks * 100;
+            if (duration > 0 && (i == all.Count - 1 || all[i + 1].Index > Commit))
+            {
+                PromisedUntil = Math.Max(PromisedUntil, Now + duration);
+            }
+        }
+    }
 
     /// <summary>Sends a message that promises nothing: at once, unless its term is not on disk yet (L8).</summary>
     public void Send(Message message)

@@ -1,11 +1,14 @@
+using Loom.Raft.Consensus.ReadLeases;
+
 namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// E9 on the leader: chooses the members that count commitment themselves (<see cref="CommitCounter"/>). A member
 /// counts while it waits for a proposal, if both it and the leader's quorum are far away. Everywhere else the commit
-/// notice comes as soon as reports would, so none are sent.
+/// notice comes as soon as reports would, so none are sent. No member counts while a read lease is out, because only the
+/// leader knows what the holders have received (G3).
 /// </summary>
-internal sealed class Counters(CoreState state)
+internal sealed class Counters(CoreState state, LeaderLeases leases)
 {
     /// <summary>An append names the counters as bits. A member at a later position waits for the commit notice.</summary>
     public const int MaxPositions = 64;
@@ -15,13 +18,19 @@ internal sealed class Counters(CoreState state)
     /// <summary>No counter has called a later entry committed in this term. Reads must see this one (R1).</summary>
     public long Countable { get; private set; }
 
+    private bool MayCount =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G3-counters-beside-leases") ||
+#endif
+        leases.Granted.Count == 0;
+
     /// <summary>A new term: what was counted before lies below its first entry.</summary>
     public void Begin() => Countable = 0;
 
     /// <summary>The log ends with proposals of this member, which were not sent to the others yet.</summary>
     public void Proposed(Progress sender, ReadOnlySpan<Progress> members)
     {
-        if (sender.CountsUpTo < state.Log.LastIndex && IsFar(sender) && !HasNearQuorum(members))
+        if (MayCount && sender.CountsUpTo < state.Log.LastIndex && IsFar(sender) && !HasNearQuorum(members))
         {
             sender.CountsUpTo = state.Log.LastIndex;
             MatchReport.Send(state, sender.Id, state.Log.LastIndex);
@@ -33,7 +42,7 @@ internal sealed class Counters(CoreState state)
     {
         long known = Math.Max(previous, state.Commit);
         ulong counters = 0;
-        for (int i = 0; i < Math.Min(members.Length, MaxPositions); i++)
+        for (int i = 0; MayCount && i < Math.Min(members.Length, MaxPositions); i++)
         {
             counters |= members[i].CountsUpTo > known ? 1UL << i : 0;
         }

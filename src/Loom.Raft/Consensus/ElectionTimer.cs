@@ -5,7 +5,7 @@ namespace Loom.Raft.Consensus;
 /// seen to die (E2) it is in a hurry:
 /// the survivors go one after the other, a fraction of a heartbeat apart, and an attempt that failed (the others may
 /// not have seen the death yet, or the vote was split) is repeated after tens of milliseconds, doubling until it is no
-/// faster than the normal way.
+/// faster than the normal way. It is never due while the member's promise lasts (G1).
 /// </summary>
 internal sealed class ElectionTimer(CoreState state)
 {
@@ -25,14 +25,14 @@ internal sealed class ElectionTimer(CoreState state)
     public void Restart()
     {
         hurriedAttempts = NoHurry;
-        Deadline = state.Now + state.ElectionTimeout + 1 + state.Random.Below(state.ElectionTimeout);
+        Deadline = After(state.ElectionTimeout) + 1 + state.Random.Below(state.ElectionTimeout);
     }
 
     /// <summary>The leader's process died: the first in rank goes at once, the others give it a head start.</summary>
     public void Hurry(int rank)
     {
         hurriedAttempts = 0;
-        Deadline = state.Now + (rank == 0 ? 0 : (rank * Quarter) + state.Random.Below(Quarter));
+        Deadline = After(0) + (rank == 0 ? 0 : (rank * Quarter) + state.Random.Below(Quarter));
     }
 
     /// <summary>
@@ -42,8 +42,7 @@ internal sealed class ElectionTimer(CoreState state)
     {
         if (!TryHurryAgain())
         {
-            Deadline =
-                state.Now + (state.ElectionTimeout / 4) + 1 + state.Random.Below((state.ElectionTimeout / 4) + 1);
+            Deadline = After(state.ElectionTimeout / 4) + 1 + state.Random.Below((state.ElectionTimeout / 4) + 1);
         }
     }
 
@@ -71,7 +70,14 @@ internal sealed class ElectionTimer(CoreState state)
         }
 
         hurriedAttempts++;
-        Deadline = state.Now + wait + state.Random.Below(wait);
+        Deadline = After(wait) + state.Random.Below(wait);
         return true;
     }
+
+    /// <summary>The random part comes after this. Otherwise all voters would campaign together when their promises end.</summary>
+    private long After(long wait) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G1-campaign-despite-promise") ? state.Now + wait :
+#endif
+            Math.Max(state.Now + wait, state.PromisedUntil);
 }

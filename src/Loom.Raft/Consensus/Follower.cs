@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Raft.Consensus.ReadLeases;
 using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus;
@@ -10,6 +11,7 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 {
     private readonly ForwardedReads reads = new();
     private readonly CommitCounter counter = new(state);
+    private readonly FollowerLease lease = new(state);
 
     /// <summary>
     /// Up to here this log equals that of the leader of this term: what it may be told to be committed.
@@ -35,11 +37,14 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     public long NextDeadline => Math.Min(timer.Deadline, reads.NextDeadline);
 
+    public HeldLease ReadLease => lease.Held(verified);
+
     /// <summary>A new term: nothing is verified against its leader yet.</summary>
     public void ForgetVerified()
     {
         verified = leaderFlushed = 0;
         counter.Forget();
+        lease.Forget();
     }
 
     /// <summary>The leader is alive.</summary>
@@ -73,6 +78,8 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
         NeededSnapshot = 0;
         state.CommitTo(Math.Min(m.Commit, verified));
 
+        lease.OnReceived(verified);
+
         // The match covers entries that may not be flushed yet: the response waits (L8).
         SendMatch(m.From, m.Round);
         if (m.Context != 0)
@@ -94,6 +101,10 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
     }
 
     public void Flushed() => counter.Count();
+
+    public void RenewLease() => lease.Renew(verified);
+
+    public void OnLeaseResponse(Message m) => lease.OnResponse(m);
 
     /// <summary>
     /// The leader cannot send what this log lacks. What lies at or below the base here, or was installed meanwhile, it
@@ -138,6 +149,11 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
 
     public void OnHeartbeat(Message m)
     {
+        if (m.Promises)
+        {
+            state.Promise();
+        }
+
         HearLeader();
         MissingMembers.Read(state, m);
         leaderFlushed = Math.Max(leaderFlushed, m.RejectHint);
@@ -162,8 +178,10 @@ internal sealed class Follower(CoreState state, ElectionTimer timer)
                     Reject = state.LacksState,
                     Context = state.Hears,
                     Round = m.Round,
+                    Promises = m.Promises,
                 }
             );
+            lease.Renew(verified);
         }
     }
 

@@ -1,17 +1,20 @@
 using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Consensus.ReadLeases;
 
 namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// Leads a term: sends what the others lack, counts their responses, and commits. What a leader decides on the way has a
 /// class of its own: <see cref="LeaderProposals"/>, <see cref="LeaderReads"/>, <see cref="ConfigurationChanges"/>,
-/// <see cref="LeadershipTransfer"/>, <see cref="QuorumContact"/>.
+/// <see cref="LeadershipTransfer"/>, <see cref="QuorumContact"/>, <see cref="LeaderLeases"/>.
 /// </summary>
 internal sealed class Leader
 {
     private readonly CoreState state;
     private readonly ConfirmationRounds rounds = new();
     private readonly LeaderLog log;
+    private readonly LeaderPromises promises;
+    private readonly LeaderLeases leases;
     private readonly Counters counters;
     private readonly Replicator replicator;
     private readonly QuorumContact contact;
@@ -34,14 +37,16 @@ internal sealed class Leader
     {
         this.state = state;
         log = new LeaderLog(state);
-        counters = new Counters(state);
-        replicator = new Replicator(state, rounds, counters);
+        promises = new LeaderPromises(state, rounds);
+        leases = new LeaderLeases(state, log, promises);
+        counters = new Counters(state, leases);
+        replicator = new Replicator(state, rounds, counters, promises);
         contact = new QuorumContact(state, rounds, replicator);
         reads = new LeaderReads(state, log, rounds, replicator, counters);
-        transfer = new LeadershipTransfer(state, replicator, reads);
+        transfer = new LeadershipTransfer(state, replicator, reads, leases);
         budget = new ProposalBudget(state.Options.UncommittedBytes);
         proposals = new LeaderProposals(state, log, budget, transfer);
-        changes = new ConfigurationChanges(state, log, replicator, transfer);
+        changes = new ConfigurationChanges(state, log, replicator, transfer, leases);
         missing = new MissingMembers(state);
     }
 
@@ -51,7 +56,18 @@ internal sealed class Leader
     public bool IsConfirmed => state.Commit >= log.FirstOfTerm;
 
     public long NextDeadline =>
-        Math.Min(Math.Min(nextHeartbeat, reads.NextDeadline), Math.Min(transfer.Deadline, contact.Deadline));
+        Math.Min(
+            Math.Min(nextHeartbeat, Math.Min(reads.NextDeadline, leases.NextDeadline)),
+            Math.Min(transfer.Deadline, contact.Deadline)
+        );
+
+    /// <summary>The leader's own lease. It sees each commit first, apart from those of counters (E9).</summary>
+    public HeldLease ReadLease => new(leases.UsableUntil, Math.Max(state.Commit, counters.Countable), IsInLog: true);
+
+    public IReadOnlyList<GrantedLease> GrantedLeases => leases.Granted;
+
+    /// <summary>Members want read leases, and the order of a failed transfer forbids them for the rest of this term (G5).</summary>
+    public bool NeedsNewTerm => leases is { AreOn: true, AreSuspended: true } && !transfer.IsActive && promises.AreWanted;
 
     public ReadOnlySpan<Progress> Members => replicator.Members;
 
@@ -65,6 +81,7 @@ internal sealed class Leader
     {
         log.Begin();
         contact.Begin();
+        leases.Begin();
         counters.Begin();
         replicator.Begin();
         budget.Clear();
@@ -130,8 +147,19 @@ internal sealed class Leader
         }
 
         transfer.GiveUpIfOverdue();
+        if (leases.Expire())
+        {
+            OnLeasesChanged();
+        }
+
         if (state.Now >= nextHeartbeat)
         {
+            if (state.WantsReadLease)
+            {
+                promises.Want();
+            }
+
+            leases.Check(replicator);
             nextHeartbeat = state.Now + state.Options.HeartbeatNanoseconds;
             missing.Sample();
             state.Missing = missing.Find(replicator.Members);
@@ -210,6 +238,11 @@ internal sealed class Leader
         member.LastHeard = state.Now;
         member.LacksState = m.Reject;
         member.Hears = member.Match >= state.Configurations.Index ? m.Context : 0;
+        if (m.Promises)
+        {
+            promises.OnPromise(m.From, m.Round);
+        }
+
         long roundTrip = rounds.Age(m.Round, state.Now);
         if (member.AckRound(m.Round))
         {
@@ -235,6 +268,18 @@ internal sealed class Leader
 
             replicator.AskSnapshot(member);
         }
+    }
+
+    /// <summary>A request for a read lease, a receipt or a release. A holder may have left the configuration (G5).</summary>
+    public void OnHolderMessage(Message m)
+    {
+        leases.OnReceipt(m);
+        if (m.Kind == MessageKind.ReadLease && replicator.Find(m.From) is { } member)
+        {
+            leases.OnRequest(m, member);
+        }
+
+        OnLeasesChanged();
     }
 
     /// <summary>What was in flight to the dead process is gone.</summary>
@@ -300,6 +345,12 @@ internal sealed class Leader
         AdvanceCommit();
     }
 
+    private void OnLeasesChanged()
+    {
+        AdvanceCommit();
+        transfer.OrderCampaign();
+    }
+
     private void ConfirmRounds()
     {
         if (contact.Confirm())
@@ -313,10 +364,11 @@ internal sealed class Leader
     /// E5: an index is committed once a CommitQuorum holds it flushed and its entry is of this term; what lies below it
     /// is committed by it.
     /// Counting replicas of an older term's entry would commit what a later leader may still overwrite (figure 8).
+    /// G3: each holder of a read lease must have received it, too.
     /// </summary>
     private void AdvanceCommit()
     {
-        long index = Math.Min(replicator.MatchReached(), state.Log.LastIndex);
+        long index = Math.Min(replicator.MatchReached(), Math.Min(state.Log.LastIndex, leases.CommitLimit));
         if (index <= state.Commit)
         {
             return;

@@ -28,6 +28,15 @@ internal enum MessageKind : byte
     /// the core never sees it.
     /// </summary>
     StateReport = 13,
+
+    /// <summary>G2: asks the leader for a read lease, or renews it. It is also a <see cref="Receipt"/>.</summary>
+    ReadLease = 14,
+
+    /// <summary>G2: grants a read lease. With Reject it recalls the lease (G5).</summary>
+    ReadLeaseResponse = 15,
+
+    /// <summary>G3: the sender's reads wait for the entries up to Index. With Reject it releases its lease (G5).</summary>
+    Receipt = 16,
 }
 
 /// <summary>
@@ -48,7 +57,8 @@ internal sealed record Message
     /// <summary>
     /// Append: index before the first entry. Heartbeat: the receiver's match, as far as the leader knows it. Vote,
     /// PreVote: candidate's last index. AppendResponse: match, or the rejected index. ReadIndexResponse: the read
-    /// index. SnapshotNeeded: the least index that helps.
+    /// index. SnapshotNeeded: the least index that helps. ReadLease, Receipt: what the sender has received.
+    /// ReadLeaseResponse: what may commit without the holder.
     /// </summary>
     public long Index { get; init; }
 
@@ -74,7 +84,7 @@ internal sealed record Message
 
     /// <summary>
     /// AppendResponse with Reject: where the leader should probe next (fast conflict back-up, thesis 5.3). Append,
-    /// Heartbeat: up to where the leader's own log is flushed (E1).
+    /// Heartbeat: up to where the leader's own log is flushed (E1). ReadLeaseResponse: how long the lease lasts, ns.
     /// </summary>
     public long RejectHint { get; init; }
 
@@ -90,11 +100,13 @@ internal sealed record Message
     /// Append: the members that count its entries (<see cref="Counters"/>); 0 from older versions.
     /// Heartbeat: the members that the leader cannot count on (<see cref="MissingMembers"/>).
     /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>); 0 from older versions.
+    /// ReadLease, its response, Receipt: the time of the holder's clock at its request.
     /// </summary>
     public ulong Context { get; init; }
 
     /// <summary>
-    /// ReadIndex and its response: incarnation of the asking process (R1). StateReport: lower half of the hash.
+    /// ReadIndex, ReadLease, their responses, Receipt: incarnation of the asking process (R1, G2). StateReport: lower
+    /// half of the hash.
     /// </summary>
     public ulong Incarnation { get; init; }
 
@@ -103,6 +115,6 @@ internal sealed record Message
     /// </summary>
     public bool Transfer { get; init; }
 
-    /// <summary>Reserved for read grants (E2): the response promises. Always false until grants are built.</summary>
+    /// <summary>Heartbeat: the leader asks for a promise (G1). Its response: the sender has promised.</summary>
     public bool Promises { get; init; }
 }

@@ -26,7 +26,7 @@ internal sealed class MessageRouter(
         }
 
         bool asksVote = m.Kind is MessageKind.Vote or MessageKind.PreVote;
-        if (asksVote && m.Term > state.Term && votes.IsSticky(m, follower.HeardAt))
+        if (asksVote && (votes.IsBound(m) || (m.Term > state.Term && votes.IsSticky(m, follower.HeardAt))))
         {
             return;
         }
@@ -74,6 +74,12 @@ internal sealed class MessageRouter(
                 break;
             case MessageKind.ReadIndexResponse:
                 follower.OnReadIndexResponse(m);
+                break;
+            case MessageKind.ReadLease or MessageKind.Receipt when state.Role == RaftRole.Leader:
+                leader.OnHolderMessage(m);
+                break;
+            case MessageKind.ReadLeaseResponse:
+                follower.OnLeaseResponse(m);
                 break;
             case MessageKind.Vote or MessageKind.PreVote:
                 votes.Respond(m);

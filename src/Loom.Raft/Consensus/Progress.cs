@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loom.Raft.Consensus.ReadLeases;
 
 namespace Loom.Raft.Consensus;
 
@@ -53,6 +54,8 @@ internal sealed class Progress(MemberId id, int inflightMessages, long inflightB
     public bool ProbePaused { get; set; }
 
     public Inflights Inflights { get; } = new(inflightMessages, inflightBytes);
+
+    public LeaseBackoff LeaseBackoff { get; } = new();
 
     public long LastHeard { get; set; } = now;
 

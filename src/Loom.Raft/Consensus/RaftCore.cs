@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Consensus.ReadLeases;
 using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus;
@@ -53,6 +54,7 @@ internal sealed class RaftCore
             LeaderHeardAt = now,
         };
         state.Recover(commitHint);
+        state.RecoverPromise();
         ElectionTimer timer = new(state);
         follower = new Follower(state, timer);
         leader = new Leader(state);
@@ -164,6 +166,12 @@ internal sealed class RaftCore
     /// </summary>
     public long RetainFrom => state.Role == RaftRole.Leader ? leader.RetainFrom : long.MaxValue;
 
+    /// <summary>This member's read lease. Where it has none, the lease has ended (G4).</summary>
+    public HeldLease ReadLease => state.Role == RaftRole.Leader ? leader.ReadLease : follower.ReadLease;
+
+    /// <summary>On a leader: the leases of other members, for which each commit waits (G3); elsewhere none.</summary>
+    public IReadOnlyList<GrantedLease> GrantedLeases => state.Role == RaftRole.Leader ? leader.GrantedLeases : [];
+
     /// <summary>On a leader: fills a view of every other member; elsewhere leaves the list empty.</summary>
     public void Peers(List<PeerView> into)
     {
@@ -234,6 +242,14 @@ internal sealed class RaftCore
             case ReadIndexRequested read:
                 follower.RequestRead(read.Context);
                 break;
+            case ReadLeaseWanted wanted:
+                state.WantsReadLease = wanted.IsWanted;
+                if (!leads)
+                {
+                    follower.RenewLease();
+                }
+
+                break;
             case Wake:
                 OnWake();
                 break;
@@ -281,6 +297,10 @@ internal sealed class RaftCore
             if (!leader.Wake())
             {
                 roles.BecomeFollower(state.Term, MemberId.None);
+            }
+            else if (leader.NeedsNewTerm && state.MayCampaign)
+            {
+                roles.RenewTerm();
             }
 
             return;

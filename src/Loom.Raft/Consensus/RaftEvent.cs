@@ -51,6 +51,9 @@ internal readonly record struct ProposalItem(ulong Tag, EntryKind Kind, ReadOnly
 /// </summary>
 internal sealed record ReadIndexRequested(ulong Context) : RaftEvent;
 
+/// <summary>From now on this member wants a read lease, or wants none (G2). Works on every role.</summary>
+internal sealed record ReadLeaseWanted(bool IsWanted) : RaftEvent;
+
 /// <summary>Hand leadership to a named voter (E6). Ignored elsewhere than on the leader.</summary>
 internal sealed record TransferLeadership(MemberId Target) : RaftEvent;
 

@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus.Membership;
+using Loom.Raft.Consensus.ReadLeases;
 using Loom.Raft.Quorums;
 
 namespace Loom.Raft.Consensus;
@@ -6,7 +7,7 @@ namespace Loom.Raft.Consensus;
 /// <summary>
 /// The leader's sending side: progress of every member by position, appends, heartbeats and commit notices.
 /// </summary>
-internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Counters counters)
+internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Counters counters, LeaderPromises promises)
 {
     private Progress[] members = [];
     private long[] values = [];
@@ -226,6 +227,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
     public void StartRound(bool votersOnly)
     {
         long round = rounds.Start(state.Now);
+        promises.OnRound();
         for (int i = 0; i < members.Length; i++)
         {
             if (i != self && (!votersOnly || state.Quorum.IsVoter(i)))
@@ -323,6 +325,7 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
                 Round = round,
                 RejectHint = state.Log.Log.DurableIndex,
                 Context = MissingMembers.BitsFor(state, known ? to.Match : 0),
+                Promises = round > 0 && promises.Asks(to.Match),
             }
         );
     }

@@ -63,6 +63,13 @@ internal sealed class RoleChanges(CoreState state, ElectionTimer timer, Follower
     /// <summary>The leader of this term hands over to this member (E6).</summary>
     public void TakeOver() => BecomeCandidate(transfer: true);
 
+    /// <summary>This leader hands over to itself, because only a new term ends the order of a failed transfer (G5).</summary>
+    public void RenewTerm()
+    {
+        leader.End();
+        BecomeCandidate(transfer: true);
+    }
+
     /// <summary>A response to a request for a vote or pre-vote.</summary>
     public void OnVoteResponse(Message m)
     {

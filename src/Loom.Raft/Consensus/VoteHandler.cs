@@ -25,6 +25,16 @@ internal sealed class VoteHandler(CoreState state, ElectionTimer timer)
     }
 
     /// <summary>
+    /// G1: read leases may stand on this member's promise. A leader's own order overrides it, because that leader has
+    /// ended its leases first (G5).
+    /// </summary>
+    public bool IsBound(Message request) =>
+#if LOOM_MUTATIONS
+        !Diagnostics.Mutations.On("G1-vote-despite-promise") &&
+#endif
+        !request.Transfer && state.Now < state.PromisedUntil;
+
+    /// <summary>
     /// A request of this term or, for a pre-vote, of a later one. A member that gave its vote waits for the outcome of
     /// that election before it campaigns.
     /// </summary>

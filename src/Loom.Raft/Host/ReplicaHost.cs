@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Rpc;
@@ -105,6 +106,9 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             throw;
         }
     }
+
+    /// <summary>The read lease of this member, if it is valid now. The read must have begun before this call (G4).</summary>
+    public ReadLease? TakeReadLease() => running?.Replica.Lease.Take() is { } lease && Now < lease.Until ? lease : null;
 
     /// <summary>Status with what the connections know.</summary>
     public RaftNodeStatus Status() =>

@@ -21,6 +21,12 @@ public sealed record Configuration(
     /// </summary>
     public int FeatureLevel { get; init; } = Model.FeatureLevel.First;
 
+    /// <summary>
+    /// How long a read lease lasts without a renewal, in whole milliseconds. Zero, the default: the cluster has no read
+    /// leases. It is part of the configuration, because a voter must know it at its start.
+    /// </summary>
+    public TimeSpan ReadLeaseDuration { get; init; }
+
     /// <summary>The member with this id, or null.</summary>
     public Member? Find(MemberId id)
     {

@@ -12,6 +12,7 @@ namespace Loom.Raft.Model;
 /// per member, ascending id: u64 id | u64 incarnation | str name | str datacenter | u8 role | u8 n, n × str peer url |
 /// u8 n, n × str client url u16 outgoing voters | u64 id each, ascending
 /// role + 128 = a stand-in, from that feature level on
+/// then, from the feature level of settings on: u64 duration of read leases, ms
 /// str = u16 length + UTF-8; all integers little-endian
 /// </code>
 /// Equal configurations have equal bytes, so a member list that is not strictly ascending is refused on both sides.
@@ -58,6 +59,15 @@ internal static class ConfigurationCodec
         {
             RequireAscending(ref previous, id);
             writer.Write(id.Value);
+        }
+
+        if (configuration.FeatureLevel >= FeatureLevel.Settings)
+        {
+            writer.Write(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
+        }
+        else if (configuration.ReadLeaseDuration != TimeSpan.Zero)
+        {
+            throw new InvalidDataException($"feature level {configuration.FeatureLevel} has no read leases");
         }
 
         return bytes.ToArray();
@@ -115,8 +125,18 @@ internal static class ConfigurationCodec
             RequireAscending(ref previous, outgoing[i]);
         }
 
+        ulong leaseMilliseconds = level >= FeatureLevel.Settings ? reader.UInt64() : 0;
+        if (leaseMilliseconds > int.MaxValue)
+        {
+            throw new InvalidDataException($"a configuration has read leases of {leaseMilliseconds} ms");
+        }
+
         reader.RequireEnd();
-        return new Configuration(goal, members, outgoing) { FeatureLevel = level };
+        return new Configuration(goal, members, outgoing)
+        {
+            FeatureLevel = level,
+            ReadLeaseDuration = TimeSpan.FromMilliseconds((long)leaseMilliseconds),
+        };
     }
 
     /// <summary>

@@ -19,6 +19,9 @@ internal static class FeatureLevel
     /// <summary>A configuration marks the voters that only stand in (<see cref="Member.IsStandIn"/>).</summary>
     public const int StandIns = 7;
 
+    /// <summary>A configuration has the settings of the cluster, and members may hold read leases.</summary>
+    public const int Settings = 8;
+
     /// <summary>The newest that this build speaks.</summary>
-    public const int Newest = StandIns;
+    public const int Newest = Settings;
 }

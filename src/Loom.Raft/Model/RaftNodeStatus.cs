@@ -87,6 +87,12 @@ public sealed record RaftNodeStatus
     /// <summary>As <see cref="MissingVoters"/>, for the members of all roles.</summary>
     public IReadOnlyList<MemberId> MissingMembers { get; init; } = [];
 
+    /// <summary>This member holds a read lease: it serves linearizable reads without the network.</summary>
+    public bool HoldsReadLease { get; init; }
+
+    /// <summary>On the leader: the other members with a read lease. Each write waits for them. Elsewhere empty.</summary>
+    public IReadOnlyList<MemberId> ReadLeaseHolders { get; init; } = [];
+
     /// <summary>
     /// On the leader: voters that it hears, and that do not hear each other. Without this leader they may form no
     /// quorum. Elsewhere empty.

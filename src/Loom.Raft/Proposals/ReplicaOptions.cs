@@ -39,6 +39,9 @@ internal sealed record ReplicaOptions
     /// <summary>Reads waiting for their round or for apply: beyond → Overloaded.</summary>
     public int MaxWaitingReads { get; init; } = 64 * 1024;
 
+    /// <summary>A member keeps its read lease for so many of its durations after the last linearizable read.</summary>
+    public int ReadLeaseIdleDurations { get; init; } = 30;
+
     /// <summary>
     /// Committed entries not yet applied here, beyond which writes are refused before sending (P4), as etcd.
     /// </summary>

@@ -34,6 +34,7 @@ internal sealed class AppliedState(
         stateSwitch.Advance(proposer);
         stateSwitch.NoticeWanted(exchange.IsQuarantined);
         core.LacksState = stateSwitch.Wanted is not null || stateSwitch.IsUnderWay;
+        reads.ServeLeased(applyQueue.Applied);
     }
 
     /// <summary>The applier finished a batch.</summary>

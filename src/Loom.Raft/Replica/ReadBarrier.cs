@@ -10,12 +10,14 @@ namespace Loom.Raft.Replica;
 /// older than a write that this request must see. Then it waits for apply.
 /// Refused or silent rounds are asked again, under a new context, until each request's own deadline. That does not void
 /// the earlier round: its late response serves the requests that were in it.
+/// A request whose index a read lease has named needs no round, and waits for apply alone (G4).
 /// Bound: <see cref="ReplicaOptions.MaxWaitingReads"/> → Overloaded.
 /// </summary>
 internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> completions)
 {
     private readonly Queue<(long Index, List<ReadRequest> Requests)> applying = new();
     private readonly List<ReadRequest> gathering = [];
+    private readonly List<ReadRequest> leased = [];
 
     /// <summary>Requests that wait for a read index, in the order of their first rounds.</summary>
     private List<ReadRequest> asked = [];
@@ -38,7 +40,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>A round is out. Requests that come now wait for its response.</summary>
     public bool IsAsking => outstanding;
 
-    public void Submit(long now, ReadRequest request, RaftErrorCode gate)
+    public void Submit(long now, ReadRequest request, RaftErrorCode gate, long term)
     {
         RaftErrorCode refusal =
             gate != 0 ? gate
@@ -61,7 +63,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
             return;
         }
 #endif
-        gathering.Add(request);
+        (request.Leased.Term == term && term > 0 ? leased : gathering).Add(request);
         SweepAt = Math.Min(SweepAt, request.Deadline);
     }
 
@@ -146,6 +148,8 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     /// <summary>Completes every round whose index is applied.</summary>
     public void OnApplied(long applied)
     {
+        ServeLeased(applied);
+
         // Read indexes may fall between rounds (another leader knows less of the commit), so the order of the queue is
         // no order of indexes.
         for (int left = applying.Count; left > 0; left--)
@@ -167,12 +171,35 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
         }
     }
 
-    /// <summary>A new leader: whatever was asked of the old one is void.</summary>
+    /// <summary>Completes each request whose lease has named an index that is applied.</summary>
+    public void ServeLeased(long applied)
+    {
+        int kept = 0;
+        for (int i = 0; i < leased.Count; i++)
+        {
+            if (leased[i].Leased.Index <= applied)
+            {
+                Complete(leased[i], 0, leased[i].Leased.Index);
+            }
+            else
+            {
+                leased[kept++] = leased[i];
+            }
+        }
+
+        leased.RemoveRange(kept, leased.Count - kept);
+    }
+
+    /// <summary>
+    /// A new leader: whatever was asked of the old one is void. Its log may never reach an index that a lease has named.
+    /// </summary>
     public void OnLeaderChanged(long now)
     {
         askAt = now;
         gathering.InsertRange(0, asked);
         asked.Clear();
+        gathering.AddRange(leased);
+        leased.Clear();
         if (outstanding)
         {
             AskAgain(now);
@@ -206,6 +233,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
 
         SweepList(gathering, now, expired);
         SweepList(asked, now, expired);
+        SweepList(leased, now, expired);
         foreach ((long Index, List<ReadRequest> Requests) round in applying)
         {
             SweepList(round.Requests, now, expired);
@@ -236,7 +264,7 @@ internal sealed class ReadBarrier(ReplicaOptions options, List<ReadCompletion> c
     public void FailAll(RaftErrorCode code)
     {
         outstanding = false;
-        foreach (List<ReadRequest> list in (List<ReadRequest>[])[gathering, asked])
+        foreach (List<ReadRequest> list in (List<ReadRequest>[])[gathering, asked, leased])
         {
             list.ForEach(request => Complete(request, code, 0));
             list.Clear();

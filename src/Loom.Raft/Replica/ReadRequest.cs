@@ -9,6 +9,9 @@ internal sealed class ReadRequest(long deadline, object? caller = null)
 
     public object? Caller { get; } = caller;
 
+    /// <summary>A read lease of this term has named the entry to wait for (G4). Term 0: the leader is asked.</summary>
+    public (long Term, long Index) Leased { get; init; }
+
     /// <summary>The first round that was asked after this request had come. Its response serves it, and any later one.</summary>
     internal ulong Round { get; set; }
 

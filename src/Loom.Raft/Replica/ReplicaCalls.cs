@@ -36,7 +36,7 @@ internal sealed class ReplicaCalls(
                 proposer.Submit(now, e.Request, gate.Refusal(now, isWrite: true));
                 break;
             case ReadRequested e:
-                reads.Submit(now, e.Request, gate.Refusal(now, isWrite: false));
+                reads.Submit(now, e.Request, gate.Refusal(now, isWrite: false), core.Term);
                 break;
             case TransferRequested e:
                 transfers.Begin(now, e.Request);

@@ -89,6 +89,7 @@ internal sealed class ReplicaCore
             changes,
             effects.Forward
         );
+        Lease = new LeaseReads(options, core, consensus, log, applyQueue, gate);
         leaderHealth = new LeaderHealth(options, core, log, applyQueue, exchange, transfers, effects);
         status = new StatusBuilder(options, core, log, gate, applyQueue, exchange, checkpoints, effects);
         log.AdvanceApplied(opened.Index);
@@ -98,6 +99,9 @@ internal sealed class ReplicaCore
     /// The consensus core, for status and for <see cref="RaftCore.MayVote"/> (E1); its Step belongs to this replica.
     /// </summary>
     public RaftCore Core { get; }
+
+    /// <summary>Where readers on any thread find this member's read lease.</summary>
+    public LeaseReads Lease { get; }
 
     /// <inheritdoc cref="MembershipRequests.OlderMembers"/>
     public IReadOnlyList<OlderMember> OlderMembers
@@ -147,7 +151,7 @@ internal sealed class ReplicaCore
     public SettledProposal? FindSettled(ProposalId id) => proposer.FindSettled(id);
 
     /// <summary>A picture of this replica; the host adds what the connections know.</summary>
-    public RaftNodeStatus CaptureStatus() => status.Capture();
+    public RaftNodeStatus CaptureStatus() => status.Capture(Lease.Published is not null);
 
     /// <summary>Takes events in order and returns what to do about them; valid until the next call.</summary>
     public ReplicaEffects Step(long now, ReadOnlySpan<ReplicaEvent> events)
@@ -278,6 +282,9 @@ internal sealed class ReplicaCore
         calls.Advance(now);
         state.Advance(now);
         leaderHealth.Check(now);
+
+        // Last: it publishes what the messages of this step tell the leader (G4).
+        Lease.Advance(now);
         effects.LogWork = log.HasWork;
         effects.NextWake = Math.Min(
             Math.Min(consensus.Deadline, calls.NextDeadline),
@@ -312,6 +319,7 @@ internal sealed class ReplicaCore
         }
 
         effects.Failure = error;
+        Lease.Withdraw();
         effects.StatusChanged = true;
         effects.Control.Clear();
         effects.Forward.Clear();

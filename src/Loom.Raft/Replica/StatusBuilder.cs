@@ -24,7 +24,7 @@ internal sealed class StatusBuilder(
     /// <summary>Why the applier waits for space, or null (S6).</summary>
     public string? ApplyPause { get; set; }
 
-    public RaftNodeStatus Capture()
+    public RaftNodeStatus Capture(bool holdsReadLease)
     {
         core.Peers(peers);
         PeerStatus[] rows = new PeerStatus[peers.Count];
@@ -57,6 +57,8 @@ internal sealed class StatusBuilder(
             Failure = effects.Failure?.Message,
             LogBytes = log.SizeBytes,
             Peers = rows,
+            HoldsReadLease = holdsReadLease,
+            ReadLeaseHolders = core.GrantedLeases is { Count: > 0 } leases ? [.. leases.Select(l => l.Holder)] : [],
             MissingMembers = missing,
             MissingVoters = missing.FindAll(id => IsVoter(id) || core.Configuration.OutgoingVoters.Contains(id)),
             CutLinks = core.Role == RaftRole.Leader ? CutLinks() : [],

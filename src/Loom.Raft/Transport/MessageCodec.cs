@@ -60,7 +60,7 @@ internal static class MessageCodec
     {
         WireReader reader = new(body);
         byte kind = reader.Byte();
-        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.StateReport)
+        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.Receipt)
         {
             throw new WireException($"unknown message kind {kind}");
         }

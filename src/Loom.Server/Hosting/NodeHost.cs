@@ -240,7 +240,7 @@ internal sealed class NodeHost
                 try
                 {
                     // A barrier goes on while the line below is written: with slow disks each one takes over a second.
-                    barrier ??= store.ReadBarrierAsync(stop).AsTask();
+                    barrier ??= store.ConfirmAsync(stop).AsTask();
                     await barrier.WaitAsync(TimeSpan.FromSeconds(1), stop);
                     break;
                 }

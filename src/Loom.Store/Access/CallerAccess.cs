@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
+using Loom.Store.Reads;
 using Loom.Store.Replica;
 using Loom.Store.Rules;
 using Loom.Store.State;
@@ -163,17 +164,21 @@ internal sealed class CallerAccess
     /// <summary>
     /// Waits as the consistency asks, and until this replica knows the caller's token, if it was given at all.
     /// </summary>
-    public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken)
+    public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken) =>
+        WaitAsync(consistency, default, cancellationToken);
+
+    /// <inheritdoc cref="WaitAsync(ReadConsistency, CancellationToken)"/>
+    public ValueTask WaitAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
         return identity is not { Token: not null } and not { Statement: not null }
-            ? Replica.WaitAsync(consistency, cancellationToken)
-            : WaitForTokenAsync(consistency, cancellationToken);
+            ? Replica.WaitAsync(consistency, scope, cancellationToken)
+            : WaitForTokenAsync(consistency, scope, cancellationToken);
     }
 
-    private async ValueTask WaitForTokenAsync(ReadConsistency consistency, CancellationToken cancellationToken)
+    private async ValueTask WaitForTokenAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
-        await Replica.WaitAsync(consistency, cancellationToken).ConfigureAwait(false);
+        await Replica.WaitAsync(consistency, scope, cancellationToken).ConfigureAwait(false);
         _ = await IdentifyAsync(cancellationToken).ConfigureAwait(false);
     }
 

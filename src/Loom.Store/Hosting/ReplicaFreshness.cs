@@ -43,7 +43,7 @@ internal sealed class ReplicaFreshness(ILoomReplica store)
     {
         try
         {
-            await store.ReadBarrierAsync().ConfigureAwait(false);
+            await store.ConfirmAsync(CancellationToken.None).ConfigureAwait(false);
             problem = null;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)

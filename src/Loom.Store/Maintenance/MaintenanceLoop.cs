@@ -83,7 +83,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             machine,
             options.AuthTokenTimeToLive,
             propose,
-            async stop => await node.ReadBarrierAsync(stop).ConfigureAwait(false),
+            async stop => await node.ReadIndexAsync(stop).ConfigureAwait(false),
             log
         );
         Notes = new AuditNotes(node, propose, time);

@@ -25,6 +25,10 @@ internal static class KeyRangeOrder
             && (range.IsOpenEnded() || key.SequenceCompareTo(range.End.Span) < 0);
     }
 
+    /// <summary>A key may be in both.</summary>
+    public static bool Overlaps(this KeyRange range, KeyRange other) =>
+        range.Contains(other.Start.Span) || other.Contains(range.Start.Span);
+
     /// <summary>No key can be in it; not an error.</summary>
     public static bool IsEmpty(this KeyRange range) =>
         !range.IsSingle && !range.IsOpenEnded() && range.End.Span.SequenceCompareTo(range.Start.Span) <= 0;

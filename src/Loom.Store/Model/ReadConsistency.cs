@@ -32,7 +32,9 @@ public readonly record struct ReadConsistency
     public static ReadConsistency Local => new(0, default);
 
     /// <summary>
-    /// Sees every write acknowledged anywhere before the call (ReadIndex; one round trip to the leader).
+    /// Sees every write acknowledged anywhere before the call. It takes one round trip to the leader, or none where this
+    /// replica holds a read lease. With a lease it waits only for writes to the keys that it reads. So the revision of
+    /// its result may be older than an acknowledged write to another key; a read barrier waits for all keys.
     /// </summary>
     public static ReadConsistency Linearizable => new(2, default);
 
@@ -40,6 +42,12 @@ public readonly record struct ReadConsistency
     /// Waits until this replica has applied the revision: read your own writes with the token that a write returned.
     /// </summary>
     public static ReadConsistency AtLeast(Revision revision) => new(1, revision);
+
+    /// <summary>Linearizable for all keys, so the revision of the result is the newest. etcd's header promises that (R3).</summary>
+    internal static ReadConsistency WholeStore { get; } = Linearizable with { Scope = [KeyRange.All] };
+
+    /// <summary>The keys for whose writes a linearizable read waits; null: those that the call itself reads (G7).</summary>
+    internal IReadOnlyList<KeyRange>? Scope { get; init; }
 
     /// <summary>True for <see cref="Linearizable"/>.</summary>
     public bool IsLinearizable => Mode == 2;

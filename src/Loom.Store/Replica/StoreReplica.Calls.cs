@@ -4,13 +4,14 @@ using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
 using Loom.Store.Model;
+using Loom.Store.Reads;
 using Loom.Store.Rules;
 using Loom.Store.Watch;
 
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// What a call asks of the replica: <see cref="Check"/>, <see cref="ProposeAsync"/> and <see cref="WaitAsync"/>. Faults
+/// What a call asks of the replica: <see cref="Check"/>, <see cref="ProposeAsync"/> and <c>WaitAsync</c>. Faults
 /// of the node become exceptions here, with what to do in the message.
 /// </summary>
 internal sealed partial class StoreReplica
@@ -100,32 +101,41 @@ internal sealed partial class StoreReplica
         return await ProposeCheckedAsync(command, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Waits until a local read gives what the consistency promises. To be awaited once.</summary>
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    public async ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken)
+    /// <summary>Waits until a local read of the whole state gives what the consistency promises. To be awaited once.</summary>
+    public ValueTask WaitAsync(ReadConsistency consistency, CancellationToken cancellationToken) =>
+        WaitAsync(consistency, default, cancellationToken);
+
+    /// <summary>Waits until a local read of these keys gives what the consistency promises. To be awaited once.</summary>
+    public ValueTask WaitAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
         ThrowIfClosed();
-        if (consistency.IsLinearizable)
+        if (!consistency.IsLinearizable)
         {
-            try
-            {
-                await node.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
-                if (!hasCaughtUp)
-                {
-                    // It holds all that was committed, so it has a state, also while it is still a learner.
-                    Machine.HasState = null;
-                    hasCaughtUp = true;
-                }
-            }
-            catch (RaftException exception)
-            {
-                throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
-            }
+            return consistency.IsLocal || Machine.Revision >= consistency.MinimumRevision.Number
+                ? ValueTask.CompletedTask
+                : WaitForRevisionAsync(consistency.MinimumRevision.Number, cancellationToken);
         }
-        else if (!consistency.IsLocal && Machine.Revision < consistency.MinimumRevision.Number)
+
+        // A lease may name no entry for these keys while this replica still lacks others. Only a barrier shows it whole.
+        if (node.TakeReadLease() is not { } lease || !hasCaughtUp || cancellationToken.IsCancellationRequested)
         {
-            await WaitForRevisionAsync(consistency.MinimumRevision.Number, cancellationToken).ConfigureAwait(false);
+            return ConfirmAsync(cancellationToken);
         }
+
+        long index = (consistency.Scope is { } ranges ? new ReadScope(ranges) : scope).IndexBy(lease);
+        return index == 0
+            ? ValueTask.CompletedTask
+            : AwaitBarrierAsync(node.WaitForAsync(lease, index, cancellationToken), cancellationToken);
+    }
+
+    /// <summary>
+    /// A barrier through the leader, which asks for no read lease. A health check uses it, so that an idle member
+    /// slows no write.
+    /// </summary>
+    public ValueTask ConfirmAsync(CancellationToken cancellationToken)
+    {
+        ThrowIfClosed();
+        return AwaitBarrierAsync(node.ReadIndexAsync(cancellationToken), cancellationToken);
     }
 
     public async ValueTask TransferLeadershipAsync(MemberId target, CancellationToken cancellationToken)
@@ -167,6 +177,26 @@ internal sealed partial class StoreReplica
         catch (RaftException exception)
         {
             throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
+    private async ValueTask AwaitBarrierAsync(ValueTask<long> barrier, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await barrier.ConfigureAwait(false);
+        }
+        catch (RaftException exception)
+        {
+            throw NodeErrors.Translate(exception, isWrite: false, cancellationToken);
+        }
+
+        if (!hasCaughtUp)
+        {
+            // It holds all that was committed, so it has a state, also while it is still a learner.
+            Machine.HasState = null;
+            hasCaughtUp = true;
         }
     }
 

@@ -14,13 +14,16 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
     /// <summary>The revision to read; 0: the newest that the consistency gives.</summary>
     public Revision At { get; init; }
 
+    /// <summary>All keys that the query may read. A record may change while its entry of the index stays.</summary>
+    private KeyRange[] Scope => Index is null ? [Range] : [Range, KeyRange.Prefix(Map.RecordPrefix)];
+
     /// <summary>Waits until this replica may respond, and returns the revision to read.</summary>
     public async ValueTask<Revision> PinAsync(CancellationToken ct)
     {
         RangeResult now = await Reader
             .RangeAsync(
                 new RangeQuery(KeyRange.Single(Range.Start)) { CountOnly = true },
-                At.Number > 0 ? ReadConsistency.AtLeast(At) : Consistency,
+                At.Number > 0 ? ReadConsistency.AtLeast(At) : Consistency with { Scope = Scope },
                 ct
             )
             .ConfigureAwait(false);

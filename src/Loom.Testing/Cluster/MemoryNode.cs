@@ -58,7 +58,7 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
             : new(writes.Send(() => RunIfAlive(() => Write(payload, priority))));
     }
 
-    public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+    public ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default) =>
         CallAsync(
             () =>
             {

@@ -113,7 +113,7 @@ public sealed class ReadBarrierTests
     private ReadRequest Ask(long deadline = 1_000_000_000_000)
     {
         ReadRequest request = new(deadline);
-        barrier.Submit(0, request, 0);
+        barrier.Submit(0, request, 0, term: 1);
         return request;
     }
 }

@@ -23,10 +23,11 @@ internal static class RevisionChecker
     )
     {
         CheckUnique(operations);
-        CheckRealTime(operations);
+        KeyTimeline timeline = new(revisions);
+        CheckRealTime(operations, timeline);
         CheckLocalReads(operations);
         CheckExplained(operations, revisions, others);
-        CheckState(operations, new KeyTimeline(revisions));
+        CheckState(operations, timeline);
     }
 
     private static void CheckUnique(IReadOnlyList<ClientOperation> operations)
@@ -47,7 +48,7 @@ internal static class RevisionChecker
         }
     }
 
-    private static void CheckRealTime(IReadOnlyList<ClientOperation> operations)
+    private static void CheckRealTime(IReadOnlyList<ClientOperation> operations, KeyTimeline timeline)
     {
         List<(long Time, bool IsReturn, ClientOperation ClientOperation)> events = [];
         foreach (ClientOperation operation in operations)
@@ -82,6 +83,7 @@ internal static class RevisionChecker
             if (
                 !operation.IsLocalRead
                 && (operation.Changed ? operation.Revision <= needed : operation.Revision < needed)
+                && !(operation.IsNarrow && operation.Reads.All(read => read == timeline.At(read.Key, needed)))
             )
             {
                 throw new SimulationFailure(

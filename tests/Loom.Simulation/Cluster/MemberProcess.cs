@@ -105,6 +105,7 @@ internal sealed class MemberProcess
                 SnapshotCatchUpBytes = cluster.Swarm.RetainedBytes,
                 MaxRetainedBytes = cluster.Swarm.RetainedBytes,
                 MaxPinnedBytes = cluster.Swarm.PinnedBytes,
+                ReadLeaseIdleDurations = cluster.Swarm.ReadLeaseIdleDurations,
             },
             Core,
             Log,
@@ -144,6 +145,8 @@ internal sealed class MemberProcess
     public DurableLog Log { get; }
 
     public RaftCore Core { get; }
+
+    public LeaseReads Lease => replica.Lease;
 
     public Applier Applier { get; }
 
@@ -266,6 +269,7 @@ internal sealed class MemberProcess
         }
 
         cluster.Checker.Observe(member.Number);
+        cluster.ReadLeases.Check();
         CarryOut(effects);
     }
 

@@ -28,6 +28,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
             cluster.ResetConnection(own.Below(cluster.Members.Count), own.Below(cluster.Members.Count))
         );
         Repeat("configure", swarm.ConfigureEvery, Configure);
+        Repeat("read leases", swarm.SwitchReadLeasesEvery, cluster.ReadLeases.Switch);
         Repeat("full disk", swarm.FullDiskEvery, FillDisks);
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
         Outages outages = new(cluster, random.Split("outages"));

@@ -1,9 +1,11 @@
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
 using Loom.Store;
+using Loom.Store.Reads;
 
 namespace Loom.Simulation.Cluster;
 
@@ -101,9 +103,48 @@ internal sealed class SimClient
         }
 
         long timeout = random.Between(2, 60) * cluster.Swarm.Heartbeat;
-        SimMember.Ticket ticket = operation.IsWrite
-            ? member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion))
-            : ReadBarrier(member, operation, timeout);
+        if (operation.IsWrite)
+        {
+            Await(member, operation, timeout, member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion)));
+        }
+        else if (member.Process.Lease.Take() is { } lease && member.Process.Clock.Now < lease.Until)
+        {
+            ReadByLease(member, operation, timeout, lease);
+        }
+        else
+        {
+            Await(member, operation, timeout, ReadBarrier(member, operation, timeout));
+        }
+    }
+
+    /// <summary>As StoreReplica does it. The reader's thread may pause for any time after it has checked the clock.</summary>
+    private void ReadByLease(SimMember member, ClientOperation operation, long timeout, ReadLease lease)
+    {
+        operation.IsNarrow = random.Chance(0.7);
+        long index = (operation.IsNarrow ? new ReadScope(Workload.RangeOf(operation)) : default).IndexBy(lease);
+        int life = member.Life;
+        long pause = random.Chance(0.02) ? random.Tail(cluster.Swarm.ReadLeaseDuration) : Ns.Microsecond;
+        cluster.Scheduler.After(pause, () =>
+        {
+            if (!member.IsUp || member.Life != life)
+            {
+                Finish(operation, OperationStatus.NotApplied);
+            }
+            else if (index == 0)
+            {
+                cluster.Coverage.LeaseReads++;
+                Finish(operation, ReadHere(member, operation) ? OperationStatus.Acknowledged : OperationStatus.NotApplied);
+            }
+            else
+            {
+                cluster.Coverage.LeaseWaits++;
+                Await(member, operation, timeout, member.ReadBarrier(timeout, completion => Completed(member, operation, completion), (lease.Term, index)));
+            }
+        });
+    }
+
+    private void Await(SimMember member, ClientOperation operation, long timeout, SimMember.Ticket ticket)
+    {
         ticket.OnProcessEnd = () =>
             Finish(operation, operation.IsWrite ? OperationStatus.Unknown : OperationStatus.NotApplied);
         if (random.Chance(0.03))

@@ -98,8 +98,15 @@ internal sealed class Coverage
 
     public long TooOld { get; set; }
 
+    /// <summary>Reads that a read lease served at once, and those that waited for an entry.</summary>
+    public long LeaseReads { get; set; }
+
+    public long LeaseWaits { get; set; }
+
     public void Add(Coverage other)
     {
+        LeaseReads += other.LeaseReads;
+        LeaseWaits += other.LeaseWaits;
         Crashes += other.Crashes;
         PowerCuts += other.PowerCuts;
         CrashesInside += other.CrashesInside;
@@ -185,11 +192,16 @@ internal sealed class SimCluster
         Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], [])
         {
             // In most seeds with an autopilot the members can mark stand-ins. In the others they are older.
-            FeatureLevel = Swarm.FailoverDelay > 0 && seed % 50 != 39 ? FeatureLevel.StandIns : FeatureLevel.First,
+            // Where members change their version, read leases begin once the level has risen.
+            FeatureLevel =
+                Swarm is { ReadLeaseDuration: > 0, MoveEvery: 0 } ? FeatureLevel.Settings
+                : Swarm.FailoverDelay > 0 && seed % 50 != 39 ? FeatureLevel.StandIns
+                : FeatureLevel.First,
         };
         Checker.Membership = new MembershipChecker(Initial);
         Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));
+        ReadLeases = new ReadLeaseUse(this);
         Nemesis = new Nemesis(this, random.Split("nemesis"));
         Changes = new MemberChanges(this, random.Split("changes"));
         Moves = new Moves(this, random.Split("moves"));
@@ -224,6 +236,8 @@ internal sealed class SimCluster
     public IReadOnlyList<SimClient> Clients { get; }
 
     public LeaseTraffic Leases { get; }
+
+    public ReadLeaseUse ReadLeases { get; }
 
     public Configuration Initial { get; }
 

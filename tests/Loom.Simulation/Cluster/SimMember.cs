@@ -277,7 +277,7 @@ internal sealed class SimMember : IMemberView
         SimClock clock = new(
             Cluster.Scheduler,
             random.Between(0, 100_000) * Ns.Second,
-            1 + ((random.Double() - 0.5) * 2 * Cluster.Swarm.ClockSkew)
+            1 + (DrawClockError() * Cluster.Swarm.ClockSkew)
         );
         process = new MemberProcess(this, recovered, clock, random.Split("process", (ulong)Life));
         Cluster.Checker.ObserveOpen(Number, recovered.HardState);
@@ -569,15 +569,19 @@ internal sealed class SimMember : IMemberView
         return ticket;
     }
 
-    public Ticket ReadBarrier(long timeout, Action<ReadCompletion> completed)
+    public Ticket ReadBarrier(long timeout, Action<ReadCompletion> completed, (long Term, long Index) leased = default)
     {
         Ticket ticket = new() { Life = Life };
-        ReadRequest request = new(Process.Clock.Now + timeout, ticket);
+        ReadRequest request = new(Process.Clock.Now + timeout, ticket) { Leased = leased };
         (ticket.Read, ticket.ReadDone) = (request, completed);
         Process.AddTicket(ticket);
         Process.Post(new ReadRequested(request));
         return ticket;
     }
+
+    /// <summary>From -1 to 1. With read leases, half of the clocks are at one of the two ends.</summary>
+    private double DrawClockError() =>
+        Math.Clamp((random.Double() - 0.5) * (Cluster.Swarm.ReadLeaseDuration > 0 ? 4 : 2), -1, 1);
 
     /// <summary>As RaftNode does it: the change is checked by the newest members, so this one must know them first.</summary>
     public Ticket ChangeMembers(MembershipChange change, long timeout, Action<MembershipCompletion> completed)

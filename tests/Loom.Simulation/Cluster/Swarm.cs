@@ -20,6 +20,9 @@ internal sealed record Swarm
 {
     public const ulong FirstWithCounters = 4000;
 
+    /// <summary>All seeds that tests had pinned before read leases lie below.</summary>
+    public const ulong FirstWithReadLeases = 2_000_000;
+
     public required IReadOnlyList<Place> Places { get; init; }
 
     public PlacementGoal Goal { get; init; }
@@ -164,9 +167,36 @@ internal sealed record Swarm
     /// <summary>From this round trip on, a member counts commitment itself (E9); long.MaxValue: none does.</summary>
     public long FarRoundTrip { get; init; }
 
+    /// <summary>How long a read lease lasts at first (G2); 0: this seed has none.</summary>
+    public long ReadLeaseDuration { get; init; }
+
+    /// <summary>Mean time between changes of that setting.</summary>
+    public long SwitchReadLeasesEvery { get; init; }
+
+    /// <summary>Durations for which a member keeps its lease after its last read. Few make it release and ask often.</summary>
+    public int ReadLeaseIdleDurations { get; init; } = 30;
+
     public int Voters => Places.Count(p => p.Role == MemberRole.Voter && !p.IsSpare);
 
     public static Swarm Draw(ulong seed, SimRandom random)
+    {
+        SimRandom leases = random.Split("read leases");
+        Swarm swarm = DrawFaults(seed, random);
+        return seed < FirstWithReadLeases ? swarm : swarm.WithReadLeases(leases);
+    }
+
+    /// <summary>Leases lean on the rates of the clocks. So these stay within the rated error, and often reach it.</summary>
+    private Swarm WithReadLeases(SimRandom random) =>
+        this with
+        {
+            ReadLeaseDuration = ElectionTimeout * random.Pick([1, 2, 2, 2, 4, 6]) / 2,
+            SwitchReadLeasesEvery = Rate(random, 0.3, 5, 30, ElectionTimeout),
+            ReadLeaseIdleDurations = random.Pick([1, 3, 30, 30]),
+            TransferEvery = TransferEvery > 0 ? TransferEvery : Rate(random, 0.3, 4, 20, ElectionTimeout),
+            ClockSkew = 0.01,
+        };
+
+    private static Swarm DrawFaults(ulong seed, SimRandom random)
     {
         SimRandom votes = random.Split("autopilot");
         bool movesVotes = seed % 10 == 9;
@@ -205,7 +235,7 @@ internal sealed record Swarm
             // the window again. Channels are TCP: it is no setting to live in.
             InflightMessages = network.Reorder > 0 ? random.Pick([1, 4]) : random.Pick([1, 4, 256]),
             AppendBytes = random.Pick([200L, 4096L, 256L << 10]),
-            // Far beyond real crystals in some seeds: only grants may lean on clock rates (G1), ReadIndex and elections
+            // Far beyond real crystals in some seeds: only read leases may lean on clock rates (G2), ReadIndex and elections
             // must not.
             ClockSkew = random.Chance(0.5) ? random.Double() * (random.Chance(0.6) ? 0.4 : 0.05) : 0,
             SafetyPhase = Math.Min(safety, 8 * Ns.Second),

@@ -123,13 +123,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
     /// <summary>Reads the keys of an operation from a member's applied state, at one revision.</summary>
     public void Read(SimMember member, ClientOperation operation)
     {
-        int first = operation.Wanted[0],
-            last = operation.Wanted[^1];
-        KeyRange range =
-            operation.Wanted.Count == 1
-                ? KeyRange.Single(KeyBytes(first))
-                : new KeyRange(KeyBytes(first), KeyBytes(last + 1));
-        RangeResult result = member.Range(new RangeQuery(range));
+        RangeResult result = member.Range(new RangeQuery(RangeOf(operation)));
         (operation.Revision, operation.Succeeded) = (result.Revision.Number, true);
         int next = 0;
         foreach (int key in operation.Wanted)
@@ -148,6 +142,11 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
             );
         }
     }
+
+    public static KeyRange RangeOf(ClientOperation read) =>
+        read.Wanted.Count == 1
+            ? KeyRange.Single(KeyBytes(read.Wanted[0]))
+            : new KeyRange(KeyBytes(read.Wanted[0]), KeyBytes(read.Wanted[^1] + 1));
 
     public static byte[] KeyBytes(int key) =>
         Encoding.ASCII.GetBytes("k" + key.ToString("D6", CultureInfo.InvariantCulture));

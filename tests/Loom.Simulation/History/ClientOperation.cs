@@ -45,6 +45,9 @@ internal sealed class ClientOperation
     /// </summary>
     public bool IsLocalRead { get; init; }
 
+    /// <summary>A read lease served it, and it waited only for writes to its keys (G7). Its revision may be old.</summary>
+    public bool IsNarrow { get; set; }
+
     public bool IsWrite => Effects.Count > 0;
 
     public IReadOnlyList<Condition> Conditions { get; init; } = [];

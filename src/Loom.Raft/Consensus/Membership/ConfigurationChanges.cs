@@ -1,3 +1,4 @@
+using Loom.Raft.Consensus.ReadLeases;
 using Loom.Raft.Model;
 
 namespace Loom.Raft.Consensus.Membership;
@@ -11,7 +12,8 @@ internal sealed class ConfigurationChanges(
     CoreState state,
     LeaderLog log,
     Replicator replicator,
-    LeadershipTransfer transfer
+    LeadershipTransfer transfer,
+    LeaderLeases leases
 )
 {
     private readonly Succession succession = new(state, replicator, transfer);
@@ -76,5 +78,6 @@ internal sealed class ConfigurationChanges(
         log.Append(EntryKind.Configuration, ConfigurationCodec.Encode(next));
         state.Configurations.Append(state.Log.LastIndex, next);
         replicator.Reconfigure();
+        leases.OnConfiguration();
     }
 }

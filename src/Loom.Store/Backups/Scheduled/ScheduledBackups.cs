@@ -200,7 +200,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             try
             {
                 DateTimeOffset asked = time.GetUtcNow();
-                await replica.WaitAsync(ReadConsistency.Linearizable, stop).ConfigureAwait(false);
+                await replica.ConfirmAsync(stop).ConfigureAwait(false);
                 return asked;
             }
             catch (LoomException exception) when (time.GetElapsedTime(since) >= timeout)

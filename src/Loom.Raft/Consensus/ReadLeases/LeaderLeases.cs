@@ -1,0 +1,205 @@
+namespace Loom.Raft.Consensus.ReadLeases;
+
+/// <summary>
+/// The read leases that this leader has granted (G2 to G6), at most one for each member. A holder serves linearizable
+/// reads without the network. In return no entry commits before each holder has received it.
+/// </summary>
+internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises)
+{
+    /// <summary>The margin is this part of the duration: four times the rated error of a clock's rate, 1 %.</summary>
+    private const int MarginDivisor = 25;
+
+    private readonly List<GrantedLease> granted = [];
+
+    public IReadOnlyList<GrantedLease> Granted => granted;
+
+    /// <summary>A transfer of leadership is under way, or has sent its order in this term (G5).</summary>
+    public bool AreSuspended { get; set; }
+
+    /// <summary>This leader may commit up to here (G3).</summary>
+    public long CommitLimit
+    {
+        get
+        {
+            long limit = long.MaxValue;
+            foreach (GrantedLease lease in granted)
+            {
+                limit = Math.Min(limit, lease.Received);
+            }
+#if LOOM_MUTATIONS
+            limit = Diagnostics.Mutations.On("G3-commit-without-receipt") ? long.MaxValue : limit;
+#endif
+            return limit;
+        }
+    }
+
+    /// <summary>When <see cref="Expire"/> is due.</summary>
+    public long NextDeadline
+    {
+        get
+        {
+            long deadline = long.MaxValue;
+            foreach (GrantedLease lease in granted)
+            {
+                deadline = Math.Min(deadline, lease.EndsAt);
+            }
+
+            return deadline;
+        }
+    }
+
+    /// <summary>The time of this leader's clock until which any lease may be used, its own too. It may have passed.</summary>
+    public long UsableUntil => MayGrant && promises.Until > state.Now ? promises.Until - Margin : long.MinValue;
+
+    /// <summary>The configuration has read leases, and this leader knows all that is committed.</summary>
+    public bool AreOn =>
+        state.ReadLeaseDuration > 0
+        && state.Commit >= Math.Max(log.FirstOfTerm, state.Configurations.Index)
+        && !state.Quorum.Configuration.IsJoint;
+
+    private bool MayGrant => AreOn && !AreSuspended;
+
+    private long Margin =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G2-no-margin") ? 0 :
+#endif
+            state.ReadLeaseDuration / MarginDivisor;
+
+    /// <summary>A new term. This leader was elected, so each lease of a former term has ended (G1).</summary>
+    public void Begin()
+    {
+        granted.Clear();
+        AreSuspended = false;
+        promises.Forget();
+    }
+
+    /// <summary>A request that is not granted gets no response. The member asks again at the next heartbeat.</summary>
+    public void OnRequest(Message m, Progress member)
+    {
+        promises.Want();
+        long until = UsableUntil;
+        GrantedLease? lease = Find(m.From);
+        if (until <= state.Now || (lease is null ? !MayHold(member) : lease.IsRecalled || !IsOwn(lease, m)))
+        {
+            return;
+        }
+
+        if (lease is null)
+        {
+            // What this log holds may commit without the holder. So its reads wait for all of that.
+            lease = new GrantedLease(m.From, m.Incarnation, state.Log.LastIndex);
+            granted.Add(lease);
+        }
+
+        lease.AskedAt = Math.Max(lease.AskedAt, (long)m.Context);
+        lease.EndsAt = promises.Until;
+#if LOOM_MUTATIONS
+        lease.EndsAt -= Diagnostics.Mutations.On("G3-leader-stops-waiting-early") ? state.ReadLeaseDuration / 2 : 0;
+#endif
+        state.Send(To(lease) with { Context = m.Context, Index = lease.Received, RejectHint = until - state.Now });
+    }
+
+    /// <summary>A receipt, a request, which is a receipt too, or a release.</summary>
+    public void OnReceipt(Message m)
+    {
+        if (Find(m.From) is not { } lease || !IsOwn(lease, m))
+        {
+            return;
+        }
+
+        if (m.Reject && Covers(m, lease))
+        {
+            granted.Remove(lease);
+        }
+        else if (!m.Reject && !lease.IsRecalled)
+        {
+            lease.Received = Math.Max(lease.Received, m.Index);
+        }
+    }
+
+    /// <summary>
+    /// A configuration was appended. The promises of the former voters do not bind the new ones. So it commits only
+    /// after each lease has ended (G5).
+    /// </summary>
+    public void OnConfiguration()
+    {
+        promises.Forget();
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("G5-lease-outlives-configuration"))
+        {
+            return;
+        }
+#endif
+        RecallAll();
+    }
+
+    /// <summary>Asks each holder to release its lease (G5).</summary>
+    public void RecallAll() => granted.ForEach(Recall);
+
+    /// <summary>True: a lease has ended by time.</summary>
+    public bool Expire() => granted.Count > 0 && granted.RemoveAll(lease => state.Now >= lease.EndsAt) > 0;
+
+    /// <summary>At each heartbeat: repeats the recalls, and recalls the lease of a slow holder (G6).</summary>
+    public void Check(Replicator replicator)
+    {
+        foreach (GrantedLease lease in granted)
+        {
+            if (lease.IsRecalled)
+            {
+                Recall(lease);
+            }
+            else if (lease.Received >= lease.Due.Index)
+            {
+                lease.Due = (state.Log.LastIndex, state.Now + (state.ReadLeaseDuration / 4));
+            }
+            else if (state.Now >= lease.Due.At)
+            {
+                replicator.Find(lease.Holder)?.LeaseBackoff.Begin(state.Now, state.ReadLeaseDuration);
+                Recall(lease);
+            }
+        }
+    }
+
+    private bool MayHold(Progress member) =>
+        member is { Replicating: true, IsMissing: false }
+        && member.Next > state.Commit
+        && member.LeaseBackoff.HasEnded(state.Now);
+
+    private static bool IsOwn(GrantedLease lease, Message m) => lease.Incarnation == m.Incarnation;
+
+    /// <summary>A release that was held up says nothing about a later grant.</summary>
+    private static bool Covers(Message release, GrantedLease lease) =>
+#if LOOM_MUTATIONS
+        Diagnostics.Mutations.On("G5-old-release-counts") ||
+#endif
+        (long)release.Context >= lease.AskedAt;
+
+    private void Recall(GrantedLease lease)
+    {
+        lease.IsRecalled = true;
+        state.Send(To(lease) with { Reject = true });
+    }
+
+    private GrantedLease? Find(MemberId holder)
+    {
+        foreach (GrantedLease lease in granted)
+        {
+            if (lease.Holder == holder)
+            {
+                return lease;
+            }
+        }
+
+        return null;
+    }
+
+    private Message To(GrantedLease lease) =>
+        new()
+        {
+            Kind = MessageKind.ReadLeaseResponse,
+            From = state.Self,
+            To = lease.Holder,
+            Term = state.Term,
+            Incarnation = lease.Incarnation,
+        };
+}

@@ -1,0 +1,149 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Consensus.ReadLeases;
+using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+
+namespace Loom.Raft.Replica;
+
+/// <summary>
+/// Joins the readers of this member to its read lease. The member wants a lease while it has readers, and for a while
+/// after the last. After each step it publishes what they may read (G4).
+/// </summary>
+internal sealed class LeaseReads(
+    ReplicaOptions options,
+    RaftCore core,
+    ConsensusDriver consensus,
+    IReplicaLog log,
+    ApplyQueue applyQueue,
+    CallGate gate
+)
+{
+    /// <summary>Entries that a reader looks through at most. It waits for older ones, whatever they write.</summary>
+    private const int MaxPending = 1024;
+
+    private readonly Queue<PendingEntry> pending = new();
+    private PendingEntry? newest;
+    private volatile ReadLease? published;
+    private volatile bool hasReaders;
+    private long wantedUntil = long.MinValue;
+    private bool isWanted;
+
+    /// <summary>The lease that was valid at the last step, or null. To look at it does not count as a read.</summary>
+    public ReadLease? Published => published;
+
+    /// <summary>
+    /// For a reader, on any thread. It must compare its clock with <see cref="ReadLease.Until"/> after the read has begun.
+    /// Null: there is no lease now, and the member asks for one where the cluster has them.
+    /// </summary>
+    public ReadLease? Take()
+    {
+        // Only a change is written, so that readers on many cores share the line of the cache.
+        if (!hasReaders)
+        {
+            hasReaders = true;
+        }
+
+        return published;
+    }
+
+    public void Advance(long now)
+    {
+        long duration = core.Configuration.ReadLeaseDuration.Ticks * 100;
+        if (duration == 0 && !isWanted)
+        {
+            return;
+        }
+
+        if (hasReaders)
+        {
+            hasReaders = false;
+            wantedUntil = now + (options.ReadLeaseIdleDurations * duration);
+        }
+
+        bool wants = duration > 0 && now < wantedUntil && gate.GivesState && !core.LacksState;
+        if (wants != isWanted)
+        {
+            isWanted = wants;
+            consensus.Step(now, new ReadLeaseWanted(wants));
+        }
+
+        if (isWanted && core.ReadLease is var held && held.Until > now)
+        {
+            Publish(held);
+        }
+        else
+        {
+            Withdraw();
+        }
+    }
+
+    /// <summary>From now on no read is served by a lease.</summary>
+    public void Withdraw()
+    {
+        published = null;
+        ForgetPending();
+    }
+
+    private void Publish(HeldLease held)
+    {
+        ReadLease? last = published;
+        long applied = applyQueue.Applied;
+        if (last?.Term != core.Term || !held.IsInLog)
+        {
+            ForgetPending();
+        }
+
+        if (held.IsInLog)
+        {
+            KeepPending(Math.Max(applied, held.Index - MaxPending), held.Index);
+        }
+
+        if (
+            last is null
+            || (last.Term, last.Until, last.Index, last.Applied) != (core.Term, held.Until, held.Index, applied)
+            || last.Newest != newest
+        )
+        {
+            published = new ReadLease(core.Term, held.Until, held.Index, applied, newest);
+        }
+    }
+
+    /// <summary>Keeps exactly the entries behind one index, up to another. Inside a term both only grow.</summary>
+    private void KeepPending(long behind, long last)
+    {
+        while (pending.TryPeek(out PendingEntry? oldest) && oldest.Index <= behind)
+        {
+            pending.Dequeue();
+        }
+
+        if (pending.TryPeek(out PendingEntry? first))
+        {
+            first.Previous = null;
+        }
+        else
+        {
+            newest = null;
+        }
+
+        while ((newest?.Index ?? behind) is var known && known < last)
+        {
+            foreach (Entry entry in log.Read(known + 1, last, options.MaxApplyBytes))
+            {
+                bool isCommand = entry.Kind == EntryKind.Command;
+                newest = new PendingEntry(
+                    entry.Index,
+                    isCommand,
+                    isCommand ? Envelope.Payload(entry.Body) : default,
+                    newest
+                );
+                pending.Enqueue(newest);
+            }
+        }
+    }
+
+    private void ForgetPending()
+    {
+        pending.Clear();
+        newest = null;
+    }
+}
