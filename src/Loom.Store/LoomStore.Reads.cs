@@ -60,7 +60,9 @@ public sealed partial class LoomStore
             return transaction.Get(this, key);
         }
 
-        await Access.WaitAsync(consistency, new ReadScope(KeyRange.Single(key)), cancellationToken).ConfigureAwait(false);
+        await Access
+            .WaitAsync(consistency, new ReadScope(KeyRange.Single(key)), cancellationToken)
+            .ConfigureAwait(false);
         return Get(key);
     }
 
@@ -101,7 +103,9 @@ public sealed partial class LoomStore
             return transaction.Range(this, query);
         }
 
-        await Access.WaitAsync(consistency, ReadScope.Of(query, Replica.Machine.Revision), cancellationToken).ConfigureAwait(false);
+        await Access
+            .WaitAsync(consistency, ReadScope.Of(query, Replica.Machine.Revision), cancellationToken)
+            .ConfigureAwait(false);
         return Range(query);
     }
 

@@ -74,7 +74,11 @@ public sealed partial class LoomStore
             }
 
             await Access
-                .WaitAsync(readOnlyConsistency ?? ReadConsistency.Linearizable, ReadScope.Of(transaction, Replica.Machine.Revision), cancellationToken)
+                .WaitAsync(
+                    readOnlyConsistency ?? ReadConsistency.Linearizable,
+                    ReadScope.Of(transaction, Replica.Machine.Revision),
+                    cancellationToken
+                )
                 .ConfigureAwait(false);
             return Read(
                 transaction,

@@ -141,7 +141,9 @@ internal static partial class MutationTable
 
     private static ulong FirstSeedFor(string mutation) =>
         mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
-        : mutation.StartsWith("E9-", StringComparison.Ordinal) || mutation is "R1-by-commit-index" or "R1-any-sender-confirms" ? Swarm.FirstWithCounters
+        : mutation.StartsWith("E9-", StringComparison.Ordinal)
+        || mutation is "R1-by-commit-index" or "R1-any-sender-confirms"
+            ? Swarm.FirstWithCounters
         : 1;
 
     private static string FindRoot([CallerFilePath] string here = "") =>

@@ -77,7 +77,9 @@ internal sealed class ElectionTimer(CoreState state)
     /// <summary>The random part comes after this. Otherwise all voters would campaign together when their promises end.</summary>
     private long After(long wait) =>
 #if LOOM_MUTATIONS
-        Diagnostics.Mutations.On("G1-campaign-despite-promise") ? state.Now + wait :
+        Diagnostics.Mutations.On("G1-campaign-despite-promise")
+            ? state.Now + wait
+            :
 #endif
             Math.Max(state.Now + wait, state.PromisedUntil);
 }

@@ -67,7 +67,8 @@ internal sealed class Leader
     public IReadOnlyList<GrantedLease> GrantedLeases => leases.Granted;
 
     /// <summary>Members want read leases, and the order of a failed transfer forbids them for the rest of this term (G5).</summary>
-    public bool NeedsNewTerm => leases is { AreOn: true, AreSuspended: true } && !transfer.IsActive && promises.AreWanted;
+    public bool NeedsNewTerm =>
+        leases is { AreOn: true, AreSuspended: true } && !transfer.IsActive && promises.AreWanted;
 
     public ReadOnlySpan<Progress> Members => replicator.Members;
 

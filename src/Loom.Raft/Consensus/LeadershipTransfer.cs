@@ -46,7 +46,13 @@ internal sealed class LeadershipTransfer(CoreState state, Replicator replicator,
     /// <summary>Tells the target to campaign, once, as soon as it holds the whole log and no read lease is out.</summary>
     public void OrderCampaign()
     {
-        if (IsActive && !ordered && !AwaitsLeases && replicator.Find(target) is { } member && member.Match == state.Log.LastIndex)
+        if (
+            IsActive
+            && !ordered
+            && !AwaitsLeases
+            && replicator.Find(target) is { } member
+            && member.Match == state.Log.LastIndex
+        )
         {
             (ordered, orderedIn) = (true, state.Term);
             state.Send(

@@ -176,7 +176,11 @@ internal sealed class CallerAccess
             : WaitForTokenAsync(consistency, scope, cancellationToken);
     }
 
-    private async ValueTask WaitForTokenAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
+    private async ValueTask WaitForTokenAsync(
+        ReadConsistency consistency,
+        ReadScope scope,
+        CancellationToken cancellationToken
+    )
     {
         await Replica.WaitAsync(consistency, scope, cancellationToken).ConfigureAwait(false);
         _ = await IdentifyAsync(cancellationToken).ConfigureAwait(false);

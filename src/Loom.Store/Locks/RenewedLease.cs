@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Model;
 
 namespace Loom.Store.Locks;
 

@@ -148,6 +148,17 @@ internal static class NodeErrors
             $"{why}. Outcome of this write: not applied. Free space on that disk; puts then work again."
         );
 
+    /// <summary>A read of bounded age has asked the leader in vain. The code stays that of the cause.</summary>
+    public static LoomException TooOld(TimeSpan maxAge, TimeSpan? age, LoomException cause) =>
+        new(
+            cause.Code,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"This replica cannot vouch for an age of {maxAge.TotalSeconds:0.###} s: {(age is { } known ? FormattableString.Invariant($"the leader last confirmed it {known.TotalSeconds:0.###} s ago") : "the leader has not confirmed it yet")}. Allow a greater age, or read locally. {cause.Text}"
+            ),
+            inner: cause
+        );
+
     public static LoomException RevisionNotReached(long revision, long current, TimeSpan timeout) =>
         new(
             LoomErrorCode.DeadlineExceeded,

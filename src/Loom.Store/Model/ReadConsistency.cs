@@ -24,6 +24,10 @@ public readonly record struct ReadConsistency
     [JsonInclude]
     public Revision MinimumRevision { get; private init; }
 
+    /// <summary>For <see cref="Bounded"/>: how old the result may be; else null.</summary>
+    [JsonInclude]
+    public TimeSpan? MaxAge { get; private init; }
+
     /// <summary>
     /// What this replica has applied; may be stale; never waits. While the replica is open it never goes back; after a
     /// restart it may be some entries older than before, until a leader is heard: use <see cref="AtLeast"/> where that
@@ -42,6 +46,20 @@ public readonly record struct ReadConsistency
     /// Waits until this replica has applied the revision: read your own writes with the token that a write returned.
     /// </summary>
     public static ReadConsistency AtLeast(Revision revision) => new(1, revision);
+
+    /// <summary>
+    /// Sees every write that was acknowledged anywhere more than <paramref name="maxAge"/> before the call. The replica
+    /// responds alone while it can vouch for that, also during an outage. Otherwise it asks the leader, and the read
+    /// fails as a linearizable one does. It needs no read lease, and slows no write.
+    /// </summary>
+    /// <param name="maxAge">Zero or more. Below two round trips to the leader, many reads wait for it.</param>
+    /// <remarks>The first such read asks the leader. The replica then keeps itself fresh until a minute after the last.</remarks>
+    /// <exception cref="ArgumentOutOfRangeException">The age is negative.</exception>
+    public static ReadConsistency Bounded(TimeSpan maxAge)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(maxAge, TimeSpan.Zero);
+        return new(3, default) { MaxAge = maxAge };
+    }
 
     /// <summary>Linearizable for all keys, so the revision of the result is the newest. etcd's header promises that (R3).</summary>
     internal static ReadConsistency WholeStore { get; } = Linearizable with { Scope = [KeyRange.All] };

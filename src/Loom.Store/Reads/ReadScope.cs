@@ -101,7 +101,9 @@ internal readonly struct ReadScope
     /// <summary>Which branch runs is not known before the entry is applied.</summary>
     private static IEnumerable<KeyRange> WrittenBy(Transaction transaction) =>
 #if LOOM_MUTATIONS
-        Raft.Diagnostics.Mutations.On("G7-transaction-writes-nothing") ? [] :
+        Raft.Diagnostics.Mutations.On("G7-transaction-writes-nothing")
+            ? []
+            :
 #endif
             transaction
                 .Success.Concat(transaction.Failure)

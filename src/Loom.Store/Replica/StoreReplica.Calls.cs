@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
 using Loom.Store.Model;
@@ -109,6 +110,11 @@ internal sealed partial class StoreReplica
     public ValueTask WaitAsync(ReadConsistency consistency, ReadScope scope, CancellationToken cancellationToken)
     {
         ThrowIfClosed();
+        if (consistency.MaxAge is { } maxAge)
+        {
+            return bounded.WaitAsync(maxAge, cancellationToken);
+        }
+
         if (!consistency.IsLinearizable)
         {
             return consistency.IsLocal || Machine.Revision >= consistency.MinimumRevision.Number
@@ -123,9 +129,7 @@ internal sealed partial class StoreReplica
         }
 
         long index = (consistency.Scope is { } ranges ? new ReadScope(ranges) : scope).IndexBy(lease);
-        return index == 0
-            ? ValueTask.CompletedTask
-            : AwaitBarrierAsync(node.WaitForAsync(lease, index, cancellationToken), cancellationToken);
+        return index == 0 ? ValueTask.CompletedTask : BarrierAsync(lease, index, cancellationToken);
     }
 
     /// <summary>
@@ -135,7 +139,7 @@ internal sealed partial class StoreReplica
     public ValueTask ConfirmAsync(CancellationToken cancellationToken)
     {
         ThrowIfClosed();
-        return AwaitBarrierAsync(node.ReadIndexAsync(cancellationToken), cancellationToken);
+        return BarrierAsync(lease: null, 0, cancellationToken);
     }
 
     public async ValueTask TransferLeadershipAsync(MemberId target, CancellationToken cancellationToken)
@@ -181,11 +185,15 @@ internal sealed partial class StoreReplica
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
-    private async ValueTask AwaitBarrierAsync(ValueTask<long> barrier, CancellationToken cancellationToken)
+    private async ValueTask BarrierAsync(ReadLease? lease, long index, CancellationToken cancellationToken)
     {
         try
         {
-            await barrier.ConfigureAwait(false);
+            await (
+                lease is null
+                    ? node.ReadIndexAsync(cancellationToken)
+                    : node.WaitForAsync(lease, index, cancellationToken)
+            ).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {

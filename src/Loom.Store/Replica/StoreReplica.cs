@@ -25,6 +25,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly IndexTrimming trimming;
     private readonly MaintenanceLoop maintenance;
     private readonly FeatureGate features;
+    private readonly BoundedReads bounded;
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
     private readonly TimeProvider time;
@@ -53,6 +54,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         Machine = machine;
         Options = options;
         Reads = new LocalReads(machine);
+        bounded = new BoundedReads(ConfirmAsync, time);
         Hashes = new HashQueue(Reads);
         Renewals = new LeaseRenewals(ProposeAsync);
         ILogger log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");
@@ -162,6 +164,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
+        bounded.Dispose();
         Observer?.Dispose();
         Inspector?.Dispose();
         Certificates?.Dispose();

@@ -33,7 +33,11 @@ internal sealed class LeaderTasks(SimMember member, MemberProcess process)
     {
         // Asked every time: it measures how long the others are heard.
         Configuration? advised = process.Votes?.Tick(peers);
-        return Replace(now, peers) ?? Promote(now, peers) ?? advised ?? Improve(now.Configuration) ?? cluster.ReadLeases.Next(now.Configuration);
+        return Replace(now, peers)
+            ?? Promote(now, peers)
+            ?? advised
+            ?? Improve(now.Configuration)
+            ?? cluster.ReadLeases.Next(now.Configuration);
     }
 
     private Configuration? Replace(ConfigurationAt now, IReadOnlyList<PeerView> peers) =>

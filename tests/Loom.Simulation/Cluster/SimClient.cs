@@ -105,7 +105,12 @@ internal sealed class SimClient
         long timeout = random.Between(2, 60) * cluster.Swarm.Heartbeat;
         if (operation.IsWrite)
         {
-            Await(member, operation, timeout, member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion)));
+            Await(
+                member,
+                operation,
+                timeout,
+                member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion))
+            );
         }
         else if (member.Process.Lease.Take() is { } lease && member.Process.Clock.Now < lease.Until)
         {
@@ -133,12 +138,24 @@ internal sealed class SimClient
             else if (index == 0)
             {
                 cluster.Coverage.LeaseReads++;
-                Finish(operation, ReadHere(member, operation) ? OperationStatus.Acknowledged : OperationStatus.NotApplied);
+                Finish(
+                    operation,
+                    ReadHere(member, operation) ? OperationStatus.Acknowledged : OperationStatus.NotApplied
+                );
             }
             else
             {
                 cluster.Coverage.LeaseWaits++;
-                Await(member, operation, timeout, member.ReadBarrier(timeout, completion => Completed(member, operation, completion), (lease.Term, index)));
+                Await(
+                    member,
+                    operation,
+                    timeout,
+                    member.ReadBarrier(
+                        timeout,
+                        completion => Completed(member, operation, completion),
+                        (lease.Term, index)
+                    )
+                );
             }
         });
     }

@@ -72,7 +72,11 @@ public sealed class ReadScopeTests
     [Test]
     public void Grants_renewals_and_marks_of_time_affect_only_a_read_of_the_whole_state()
     {
-        ReadLease lease = LeaseWith(new LeaseGrantCommand(1, 5), new LeaseRenewCommand([1]), new LeaseExpireCommand(1, []));
+        ReadLease lease = LeaseWith(
+            new LeaseGrantCommand(1, 5),
+            new LeaseRenewCommand([1]),
+            new LeaseExpireCommand(1, [])
+        );
         Assert.That(new ReadScope(KeyRange.All).IndexBy(lease), Is.Zero);
         Assert.That(default(ReadScope).IndexBy(lease), Is.EqualTo(13));
     }
@@ -102,9 +106,11 @@ public sealed class ReadScopeTests
 
     private static RangeOperation Get(string key) => new(new RangeQuery(KeyRange.Single(key)));
 
-    private static TransactionCommand Transact(params Operation[] operations) => new(new Transaction([], operations, []));
+    private static TransactionCommand Transact(params Operation[] operations) =>
+        new(new Transaction([], operations, []));
 
-    private static ReadLease LeaseWith(params Command[] commands) => LeaseWith([.. commands.Select(CommandWriter.Encode)]);
+    private static ReadLease LeaseWith(params Command[] commands) =>
+        LeaseWith([.. commands.Select(CommandWriter.Encode)]);
 
     private static ReadLease LeaseWith(byte[][] payloads)
     {

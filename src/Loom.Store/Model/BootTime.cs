@@ -1,6 +1,6 @@
 using Loom.Raft.Platform;
 
-namespace Loom.Store.Locks;
+namespace Loom.Store.Model;
 
 /// <summary>
 /// The system's time whose stamps count suspension (T1), as the cluster's clock does: the default's stand still in a

@@ -1,0 +1,91 @@
+using Loom.Raft;
+using Loom.Store.Reads;
+using Loom.TestSupport;
+using Microsoft.Extensions.Time.Testing;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Reads;
+
+/// <summary>R2: when a read of bounded age is local, and when it asks the leader.</summary>
+[TestFixture]
+public sealed class BoundedReadsTests
+{
+    private static readonly TimeSpan Age = TimeSpan.FromSeconds(10);
+
+    [Test]
+    public async Task The_age_counts_from_the_start_of_the_barrier_with_a_margin_for_the_clock()
+    {
+        FakeTimeProvider time = new();
+        TaskCompletionSource response = new();
+        Task barrier = response.Task;
+        using BoundedReads reads = new(_ => new ValueTask(barrier), time);
+        Task first = reads.WaitAsync(Age, default).AsTask();
+        Assert.That(first.IsCompleted, Is.False, "a new replica cannot vouch for any age");
+
+        barrier = new TaskCompletionSource().Task;
+        time.Advance(TimeSpan.FromSeconds(9));
+        response.SetResult();
+        await first;
+        time.Advance(TimeSpan.FromSeconds(0.8));
+        Assert.That(reads.WaitAsync(Age, default).AsTask().IsCompleted);
+        time.Advance(TimeSpan.FromSeconds(0.1));
+        Assert.That(reads.WaitAsync(Age, default).AsTask().IsCompleted, Is.False);
+    }
+
+    [Test]
+    public async Task The_replica_keeps_itself_fresh_until_a_minute_after_the_last_read()
+    {
+        FakeTimeProvider time = new();
+        DateTimeOffset start = time.GetUtcNow();
+        long askedAt = 0;
+        using BoundedReads reads = new(
+            _ =>
+            {
+                Volatile.Write(ref askedAt, (time.GetUtcNow() - start).Ticks);
+                return ValueTask.CompletedTask;
+            },
+            time
+        );
+        await reads.WaitAsync(Age, default);
+        await Wait.UntilAsync(
+            () =>
+            {
+                time.Advance(TimeSpan.FromSeconds(1));
+                return Volatile.Read(ref askedAt) >= BoundedReads.IdleTimeout.Ticks;
+            },
+            "the barrier at the end of the minute"
+        );
+
+        long last = Volatile.Read(ref askedAt);
+        for (int i = 0; i < 10; i++)
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            await Task.Delay(5);
+        }
+
+        Assert.That(Volatile.Read(ref askedAt), Is.EqualTo(last));
+    }
+
+    [Test]
+    public async Task Without_a_quorum_a_read_is_served_within_its_age_and_refused_beyond_it()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        await store.PutAsync("key", "value");
+        ReadConsistency hour = ReadConsistency.Bounded(TimeSpan.FromHours(1));
+        Assert.That(await store.GetAsync("key", hour), Is.Not.Null);
+
+        node.Fault = _ => new RaftException(RaftErrorCode.NoQuorum, "no leader is known");
+        Assert.That(await store.GetAsync("key", hour), Is.Not.Null);
+        LoomException refusal = (
+            await Assert.ThrowsAsync<LoomException>(async () =>
+                await store.GetAsync("key", ReadConsistency.Bounded(TimeSpan.Zero))
+            )
+        )!;
+        Assert.That(refusal.Code, Is.EqualTo(LoomErrorCode.NoQuorum));
+        Assert.That(refusal.Message, Does.Contain("cannot vouch for an age of 0 s: the leader last confirmed it"));
+    }
+
+    [Test]
+    public void A_negative_age_is_refused() =>
+        Assert.Throws<ArgumentOutOfRangeException>(() => ReadConsistency.Bounded(Timeout.InfiniteTimeSpan));
+}
