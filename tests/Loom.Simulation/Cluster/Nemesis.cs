@@ -12,6 +12,8 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
 {
     private bool stopped;
 
+    public bool HasStopped => stopped;
+
     public void Start()
     {
         Swarm swarm = cluster.Swarm;
@@ -29,6 +31,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         );
         Repeat("configure", swarm.ConfigureEvery, Configure);
         Repeat("read leases", swarm.SwitchReadLeasesEvery, cluster.ReadLeases.Switch);
+        Repeat("faults of read leases", swarm.ReadLeaseFaultEvery, cluster.ReadLeaseFaults.Begin);
         Repeat("full disk", swarm.FullDiskEvery, FillDisks);
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
         Outages outages = new(cluster, random.Split("outages"));
@@ -499,6 +502,12 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
                 leader.Process.Post(request);
             }
         }
+    }
+
+    public void Cut(int from, int to, long duration)
+    {
+        cluster.Network.Cut(from, to);
+        HealLater(duration, from, to);
     }
 
     /// <summary>

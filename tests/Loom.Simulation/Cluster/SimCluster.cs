@@ -202,6 +202,7 @@ internal sealed class SimCluster
         Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));
         ReadLeases = new ReadLeaseUse(this);
+        ReadLeaseFaults = new ReadLeaseFaults(this);
         Nemesis = new Nemesis(this, random.Split("nemesis"));
         Changes = new MemberChanges(this, random.Split("changes"));
         Moves = new Moves(this, random.Split("moves"));
@@ -238,6 +239,8 @@ internal sealed class SimCluster
     public LeaseTraffic Leases { get; }
 
     public ReadLeaseUse ReadLeases { get; }
+
+    public ReadLeaseFaults ReadLeaseFaults { get; }
 
     public Configuration Initial { get; }
 
@@ -326,6 +329,18 @@ internal sealed class SimCluster
         }
 
         Message copy = Wire.Copy(message);
+        if (ReadLeaseFaults.DelayOf(from.Number, to, copy) is > 0 and long delay)
+        {
+            Scheduler.After(delay, () => Transmit(from, to, copy));
+        }
+        else
+        {
+            Transmit(from, to, copy);
+        }
+    }
+
+    private void Transmit(SimMember from, int to, Message copy)
+    {
         Network.SendDatagram(from.Number, to, () =>
         {
             if (!LetsIn(Members[to], from))

@@ -173,6 +173,9 @@ internal sealed record Swarm
     /// <summary>Mean time between changes of that setting.</summary>
     public long SwitchReadLeasesEvery { get; init; }
 
+    /// <summary>Mean time between faults that aim at read leases.</summary>
+    public long ReadLeaseFaultEvery { get; init; }
+
     /// <summary>Durations for which a member keeps its lease after its last read. Few make it release and ask often.</summary>
     public int ReadLeaseIdleDurations { get; init; } = 30;
 
@@ -182,8 +185,24 @@ internal sealed record Swarm
     {
         SimRandom leases = random.Split("read leases");
         Swarm swarm = DrawFaults(seed, random);
-        return seed < FirstWithReadLeases ? swarm : swarm.WithReadLeases(leases);
+        return seed < FirstWithReadLeases
+            ? swarm
+            : (leases.Chance(0.5) ? swarm.Calmer() : swarm).WithReadLeases(leases);
     }
+
+    /// <summary>Beside other faults, a cluster seldom has leases out. So half of the seeds have few of them.</summary>
+    private Swarm Calmer() =>
+        this with
+        {
+            CrashEvery = 5 * CrashEvery,
+            PartitionEvery = 5 * PartitionEvery,
+            ClogEvery = 5 * ClogEvery,
+            HuntLeaders = 0,
+            WipeEvery = 0,
+            DamageEvery = 0,
+            OldCopyEvery = 0,
+            FullDiskEvery = 0,
+        };
 
     /// <summary>Leases lean on the rates of the clocks. So these stay within the rated error, and often reach it.</summary>
     private Swarm WithReadLeases(SimRandom random) =>
@@ -193,6 +212,7 @@ internal sealed record Swarm
             SwitchReadLeasesEvery = Rate(random, 0.3, 5, 30, ElectionTimeout),
             ReadLeaseIdleDurations = random.Pick([1, 3, 30, 30]),
             TransferEvery = TransferEvery > 0 ? TransferEvery : Rate(random, 0.3, 4, 20, ElectionTimeout),
+            ReadLeaseFaultEvery = Rate(random, 0.7, 3, 10, ElectionTimeout),
             ClockSkew = 0.01,
         };
 

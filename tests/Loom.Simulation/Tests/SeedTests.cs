@@ -104,6 +104,23 @@ internal sealed class SeedTests
         Assert.That(reports.Sum(r => r.Counted), Is.GreaterThan(reports.Length), "entries that a counter committed");
     }
 
+    [Test]
+    public void Seeds_with_read_leases_serve_no_stale_read()
+    {
+        SeedReport[] reports = new SeedReport[TestRun.IsThorough ? 200 : 30];
+        Parallel.For(
+            0,
+            reports.Length,
+            new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount },
+            i => reports[i] = Simulation.Run(Swarm.FirstWithReadLeases + (ulong)i)
+        );
+
+        SeedReport? failed = reports.FirstOrDefault(r => r.Failure is not null);
+        Assert.That(failed, Is.Null, () => Program.Describe(failed!));
+        Assert.That(reports.Sum(r => r.Coverage.LeaseReads), Is.GreaterThan(10 * reports.Length), "reads at once");
+        Assert.That(reports.Sum(r => r.Coverage.LeaseWaits), Is.GreaterThan(reports.Length), "reads after a wait");
+    }
+
     /// <summary>
     /// A seed is only worth something if it says the same everywhere: the trace hash of a second process, with its own
     /// hash codes and timings, must be equal.
