@@ -1,4 +1,4 @@
-using Loom.Store.Options;
+using Loom.Raft.Options;
 
 namespace Loom.AspNetCore.Health;
 

@@ -190,6 +190,7 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
                 OutgoingVoters = [],
                 FeatureLevel = FeatureLevel.First,
                 ReadLeaseDuration = TimeSpan.Zero,
+                Settings = ClusterSettings.None,
             };
             if (InitialConfiguration.ClusterId(first, identity.Token, hello.Origin) == newest.ClusterId)
             {

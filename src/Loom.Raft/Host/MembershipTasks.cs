@@ -16,7 +16,13 @@ namespace Loom.Raft.Host;
 /// <param name="context">What all parts of the host share.</param>
 /// <param name="running">The replica.</param>
 /// <param name="autopilot">Moves the votes of lost members.</param>
-internal sealed class MembershipTasks(HostContext context, RunningReplica running, AutopilotTask autopilot)
+/// <param name="rpc">Asks the other members for their options.</param>
+internal sealed class MembershipTasks(
+    HostContext context,
+    RunningReplica running,
+    AutopilotTask autopilot,
+    MemberRpc rpc
+)
 {
     private const long ImproveInterval = 250_000_000;
 
@@ -32,6 +38,7 @@ internal sealed class MembershipTasks(HostContext context, RunningReplica runnin
     private readonly ILogger log = context.Log;
     private readonly List<PeerView> views = [];
     private readonly LeaderPlacementTask placement = new(context, running, autopilot.Members);
+    private readonly FirstSettings first = new(context.Options, rpc);
     private ConfigurationAt adopted;
     private bool adoptedIsCommitted;
     private long targetsVersion;
@@ -44,7 +51,7 @@ internal sealed class MembershipTasks(HostContext context, RunningReplica runnin
     /// <summary>Every turn of the loop.</summary>
     public void Run(long at)
     {
-        if (at >= improveAt)
+        if (at >= improveAt || first.TakeNews())
         {
             Improve(at);
         }
@@ -171,6 +178,7 @@ internal sealed class MembershipTasks(HostContext context, RunningReplica runnin
             improvedVersion = -1;
             autopilot.Rest();
             placement.Rest();
+            first.Forget();
             running.Board.Autopilot = null;
             return;
         }
@@ -190,13 +198,14 @@ internal sealed class MembershipTasks(HostContext context, RunningReplica runnin
         {
             return;
         }
-        if (formation.Improved() is { } better)
-        {
-            context.Inbox.Post(new ConfigurationRequested(adopted, better));
-        }
-        else
+        if (formation.Improved() is not { } better)
         {
             improvedVersion = version;
+            first.Forget();
+        }
+        else if (first.AddTo(better, adopted.Configuration, directory.Identity.Id) is { } next)
+        {
+            context.Inbox.Post(new ConfigurationRequested(adopted, next));
         }
     }
 

@@ -54,6 +54,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         }
         peerRpc = new PeerRpc(() => start.Peers.Transport);
         Rpc = new MemberRpc(handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
+        FirstSettings.Serve(context.Options, Rpc);
     }
 
     public StatusBoard Board => start.Board;
@@ -218,7 +219,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             }
             if (running is { } replica)
             {
-                new ReplicaLoop(context, replica).Run();
+                new ReplicaLoop(context, replica, Rpc).Run();
             }
         }
         catch (Exception e)

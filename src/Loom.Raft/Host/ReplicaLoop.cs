@@ -12,7 +12,7 @@ namespace Loom.Raft.Host;
 /// the connections, the applier and the callers. It has a thread of its own (N1), and runs on the threads that bring
 /// news, too (<see cref="LoopTurn"/>).
 /// </summary>
-internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
+internal sealed class ReplicaLoop(HostContext context, RunningReplica running, MemberRpc rpc)
 {
     private const long StatusInterval = 100_000_000;
 
@@ -20,7 +20,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running)
     private readonly ILogger log = context.Log;
     private readonly ReplicaCore replica = running.Replica;
     private readonly StatusBoard board = running.Board;
-    private readonly MembershipTasks maintenance = new(context, running, new AutopilotTask(context.Options));
+    private readonly MembershipTasks maintenance = new(context, running, new AutopilotTask(context.Options), rpc);
     private List<ReplicaEvent> spare = [];
     private long statusAt;
     private long dueSince;

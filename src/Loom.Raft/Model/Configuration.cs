@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Loom.Raft;
 
 /// <summary>
@@ -26,6 +28,12 @@ public sealed record Configuration(
     /// leases. It is part of the configuration, because a voter must know it at its start.
     /// </summary>
     public TimeSpan ReadLeaseDuration { get; init; }
+
+    /// <summary>
+    /// The settings of the cluster that consensus does not need, as text by name (E13). Where one is missing, each
+    /// member goes by its own options.
+    /// </summary>
+    internal ImmutableSortedDictionary<string, string> Settings { get; init; } = Model.ClusterSettings.None;
 
     /// <summary>The member with this id, or null.</summary>
     public Member? Find(MemberId id)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Immutable;
 using System.Text;
 
 namespace Loom.Raft.Model;
@@ -13,6 +14,7 @@ namespace Loom.Raft.Model;
 /// u8 n, n × str client url u16 outgoing voters | u64 id each, ascending
 /// role + 128 = a stand-in, from that feature level on
 /// then, from the feature level of settings on: u64 duration of read leases, ms
+/// then, if there are other settings: u8 n, n × (str name | str value), ascending names
 /// str = u16 length + UTF-8; all integers little-endian
 /// </code>
 /// Equal configurations have equal bytes, so a member list that is not strictly ascending is refused on both sides.
@@ -64,10 +66,11 @@ internal static class ConfigurationCodec
         if (configuration.FeatureLevel >= FeatureLevel.Settings)
         {
             writer.Write(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
+            WriteSettings(writer, configuration.Settings);
         }
-        else if (configuration.ReadLeaseDuration != TimeSpan.Zero)
+        else if (configuration.ReadLeaseDuration != TimeSpan.Zero || !configuration.Settings.IsEmpty)
         {
-            throw new InvalidDataException($"feature level {configuration.FeatureLevel} has no read leases");
+            throw new InvalidDataException($"feature level {configuration.FeatureLevel} has no settings");
         }
 
         return bytes.ToArray();
@@ -131,11 +134,14 @@ internal static class ConfigurationCodec
             throw new InvalidDataException($"a configuration has read leases of {leaseMilliseconds} ms");
         }
 
+        ImmutableSortedDictionary<string, string> settings =
+            level >= FeatureLevel.Settings && !reader.IsAtEnd ? ReadSettings(ref reader) : ClusterSettings.None;
         reader.RequireEnd();
         return new Configuration(goal, members, outgoing)
         {
             FeatureLevel = level,
             ReadLeaseDuration = TimeSpan.FromMilliseconds((long)leaseMilliseconds),
+            Settings = settings,
         };
     }
 
@@ -144,6 +150,46 @@ internal static class ConfigurationCodec
     /// </summary>
     public static bool AreEqual(Configuration one, Configuration other) =>
         Encode(one).AsSpan().SequenceEqual(Encode(other));
+
+    private static void WriteSettings(BinaryWriter writer, ImmutableSortedDictionary<string, string> settings)
+    {
+        if (settings.IsEmpty)
+        {
+            return;
+        }
+
+        writer.Write(checked((byte)settings.Count));
+        foreach ((string name, string value) in settings)
+        {
+            WriteString(writer, name);
+            WriteString(writer, value);
+        }
+    }
+
+    private static ImmutableSortedDictionary<string, string> ReadSettings(ref Reader reader)
+    {
+        int count = reader.Byte();
+        if (count is 0 or > ClusterSettings.MaxCount)
+        {
+            throw new InvalidDataException($"a configuration has a list of {count} settings");
+        }
+
+        ImmutableSortedDictionary<string, string> settings = ClusterSettings.None;
+        string? previous = null;
+        for (int i = 0; i < count; i++)
+        {
+            string name = reader.String();
+            if (string.CompareOrdinal(name, previous) <= 0)
+            {
+                throw new InvalidDataException("settings of a configuration must be sorted by name, without repeats");
+            }
+
+            settings = settings.Add(name, reader.String());
+            previous = name;
+        }
+
+        return settings;
+    }
 
     private static void RequireAscending(ref MemberId previous, MemberId id)
     {
@@ -176,6 +222,8 @@ internal static class ConfigurationCodec
     private ref struct Reader(ReadOnlySpan<byte> bytes)
     {
         private ReadOnlySpan<byte> rest = bytes;
+
+        public readonly bool IsAtEnd => rest.IsEmpty;
 
         public byte Byte() => Take(1)[0];
 

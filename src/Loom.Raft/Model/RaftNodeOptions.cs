@@ -108,6 +108,12 @@ public sealed class RaftNodeOptions
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
 
     /// <summary>
+    /// The values that this member's options give the settings of the cluster (E13), as "name=value". Default empty:
+    /// the cluster gets no settings from this member.
+    /// </summary>
+    internal IReadOnlyList<string> FirstSettings { get; set; } = [];
+
+    /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time (the demo's WAN).
     /// Default empty.
     /// </summary>

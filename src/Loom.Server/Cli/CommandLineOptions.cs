@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Contexts;
 using Loom.Server.Cli.Output;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.Store.Options;
+using Loom.Raft.Options;
 
 namespace Loom.Server.Cli;
 

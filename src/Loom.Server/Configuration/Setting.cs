@@ -1,6 +1,5 @@
 using System.Globalization;
 using Loom.Raft.Options;
-using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

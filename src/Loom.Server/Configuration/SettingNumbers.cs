@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Numerics;
 using Loom.Raft.Options;
-using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
 

@@ -199,6 +199,7 @@ internal static class SettingTable
         ),
         Setting.Of("autopilot-failover-delay", Duration, RaftOptionTable.AutopilotFailoverDelay),
         new("preferred-datacenters", Text, Works, "", $"{RaftOptionTable.PreferredDatacenters.Help}, with commas"),
+        new("read-leases", SettingKind.Boolean, Works, "false", StoreOptionTable.ReadLeases.Help),
         new(
             "exit-with-stdin",
             SettingKind.Boolean,

@@ -46,6 +46,7 @@ internal static class StoreSettings
             PreferredDatacenters = sources
                 .Text("preferred-datacenters")
                 .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
+            ReadLeases = sources.IsOn("read-leases"),
             MaxRequestBytes = limits.MaxEncodedBytes,
             MaxTransactionOperations = limits.MaxTxnOperations,
             SnapshotCount = sources.Number<long>("snapshot-count"),

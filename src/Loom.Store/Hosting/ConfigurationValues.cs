@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net.Security;
 using System.Security.Authentication;
 using Loom.Raft;
+using Loom.Raft.Options;
 using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 

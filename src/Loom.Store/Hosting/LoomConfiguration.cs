@@ -50,6 +50,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(RaftOptionTable.AutopilotFailoverDelay, (options, value) => options.AutopilotFailoverDelay = value)
         .Formerly("AutopilotPatience", nameof(LoomOptions.AutopilotFailoverDelay))
         .Add(RaftOptionTable.PreferredDatacenters.Name, List, (options, value) => options.PreferredDatacenters = value)
+        .Add(StoreOptionTable.ReadLeases.Name, Boolean, (options, value) => options.ReadLeases = value)
         .Add(StoreOptionTable.MaxRequestBytes, (options, value) => options.MaxRequestBytes = value)
         .Add(StoreOptionTable.MaxTransactionOperations, (options, value) => options.MaxTransactionOperations = value)
         .Add(StoreOptionTable.RecordMemoryBytes, (options, value) => options.RecordMemoryBytes = value)

@@ -30,6 +30,7 @@ internal static class OwnSettings
             [nameof(options.RequestTimeout)] = OptionText.Duration(options.RequestTimeout),
             [FailoverDelayKey] = OptionText.Duration(options.AutopilotFailoverDelay),
             [nameof(options.PreferredDatacenters)] = string.Join(',', options.PreferredDatacenters),
+            [nameof(options.ReadLeases)] = options.ReadLeases ? "true" : "false",
             [nameof(options.MaxRequestBytes)] = OptionText.Count(options.MaxRequestBytes),
             [nameof(options.MaxTransactionOperations)] = OptionText.Count(options.MaxTransactionOperations),
             [nameof(options.RecordMemoryBytes)] = OptionText.Count(options.RecordMemoryBytes),

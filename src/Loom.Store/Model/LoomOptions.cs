@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Options;
+using Loom.Store.Model;
 using Loom.Store.Options;
 using Microsoft.Extensions.Logging;
 
@@ -93,6 +94,14 @@ public sealed class LoomOptions
     /// two thirds of the writes come from.
     /// </summary>
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
+
+    /// <summary>
+    /// A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits
+    /// until the holders have received it. A lease lasts one <see cref="ElectionTimeout"/>, and a dead holder delays
+    /// writes for that long, once. It counts when a cluster gets its first settings, if all members have it. Default
+    /// false.
+    /// </summary>
+    public bool ReadLeases { get; set; }
 
     /// <summary>The largest value of <see cref="MaxRequestBytes"/>: 12 MiB.</summary>
     public const int MaxRequestBytesLimit = StoreOptionTable.LargestRequestBytes;
@@ -295,6 +304,7 @@ public sealed class LoomOptions
             RequestTimeout = RequestTimeout,
             AutopilotFailoverDelay = AutopilotFailoverDelay,
             PreferredDatacenters = PreferredDatacenters,
+            FirstSettings = SharedSetting.FirstValues(this),
             TestPeerDelays = TestPeerDelays,
             LoggerFactory = LoggerFactory,
         };

@@ -12,6 +12,13 @@ internal static class StoreOptionTable
     /// <summary>What a <see cref="QuotaBytes"/> of 0 stands for.</summary>
     public const long UsualQuotaBytes = 2L << 30;
 
+    public static OptionEntry ReadLeases { get; } =
+        new(
+            nameof(ReadLeases),
+            "false",
+            "members that read take leases, and serve linearizable reads without the network; writes wait for them"
+        );
+
     public static RangeOption<int> MaxRequestBytes { get; } =
         new(nameof(MaxRequestBytes), 1536 << 10, OptionText.Bytes, "largest request, in bytes")
         {

@@ -27,6 +27,7 @@ internal sealed class FlagsPageTests
         "autopilot-failover-delay",
         "reported-etcd-version",
         "preferred-datacenters",
+        "read-leases",
     ];
 
     [Test]

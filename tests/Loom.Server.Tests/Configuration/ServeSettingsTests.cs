@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Options;
 using Loom.Server.Configuration;
 using Loom.Store;
 using Loom.Store.Options;

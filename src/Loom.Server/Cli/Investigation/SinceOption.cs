@@ -1,6 +1,6 @@
 using System.Globalization;
 using Loom.AspNetCore.Admin;
-using Loom.Store.Options;
+using Loom.Raft.Options;
 
 namespace Loom.Server.Cli.Investigation;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
+using Loom.Raft.Options;
 using Loom.Server.Errors;
 using Loom.Store;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Investigation;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
 using Google.Protobuf;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Locking;
 

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Health;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Members;
 

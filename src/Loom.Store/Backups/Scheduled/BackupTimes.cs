@@ -1,5 +1,5 @@
 using Cronos;
-using Loom.Store.Options;
+using Loom.Raft.Options;
 
 namespace Loom.Store.Backups;
 

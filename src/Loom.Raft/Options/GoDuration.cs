@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Loom.Store.Options;
+namespace Loom.Raft.Options;
 
 /// <summary>Durations as Go writes them: "100ms", "1m30s", "2h".</summary>
 internal static class GoDuration

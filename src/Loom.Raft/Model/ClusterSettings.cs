@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using Loom.Raft.Options;
+
+namespace Loom.Raft.Model;
+
+/// <summary>
+/// The settings of a configuration, as text by name (E13). This library acts on the four that are named here. It only
+/// keeps the others, for the state machine. Names and texts are in the log: never change their meaning.
+/// </summary>
+internal static class ClusterSettings
+{
+    public const string ReadLeases = "read-leases";
+    public const string Goal = "placement-goal";
+    public const string FailoverDelay = "autopilot-failover-delay";
+    public const string PreferredDatacenters = "preferred-datacenters";
+
+    public const string On = "on";
+    public const string Off = "off";
+    public const string Majority = "majority";
+    public const string TwoDatacenters = "two-datacenters";
+
+    // Each hello and each segment of the log carries all settings.
+    public const int MaxCount = 32;
+    public const int MaxLength = 1024;
+
+    public static ImmutableSortedDictionary<string, string> None { get; } =
+        ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+
+    /// <summary>A lease of this duration ends before the longest election timeout.</summary>
+    public static TimeSpan LongestReadLease => RaftOptionTable.ElectionTimeout.Most!.Value;
+
+    /// <summary>The value of a setting; null: the cluster has none, and each member goes by its own options.</summary>
+    public static string? Setting(this Configuration configuration, string name) =>
+        name switch
+        {
+            ReadLeases => DurationOrOff(configuration.ReadLeaseDuration),
+            Goal => Text(configuration.Goal),
+            _ => configuration.Settings.GetValueOrDefault(name),
+        };
+
+    /// <summary>The configuration with this value; null: a configuration cannot hold it.</summary>
+    public static Configuration? WithSetting(this Configuration configuration, string name, string value) =>
+        (name, value) switch
+        {
+            (Goal, Majority) => configuration with { Goal = PlacementGoal.Majority },
+            (Goal, TwoDatacenters) => configuration with { Goal = PlacementGoal.TwoDatacenters },
+            (Goal, _) => null,
+            (ReadLeases, _) => Duration(value) is { } duration && duration <= LongestReadLease
+                ? configuration with
+                {
+                    ReadLeaseDuration = TimeSpan.FromMilliseconds((long)duration.TotalMilliseconds),
+                }
+                : null,
+            _ => Math.Max(name.Length, value.Length) <= MaxLength
+            && configuration.Settings.SetItem(name, value) is { Count: <= MaxCount } settings
+                ? configuration with
+                {
+                    Settings = settings,
+                }
+                : null,
+        };
+
+    /// <summary>Zero: the autopilot is off.</summary>
+    public static TimeSpan FailoverDelayOf(Configuration configuration, RaftNodeOptions own) =>
+        Duration(configuration.Setting(FailoverDelay)) ?? own.AutopilotFailoverDelay;
+
+    public static IReadOnlyList<string> PreferredDatacentersOf(
+        Configuration configuration,
+        IReadOnlyList<string> own
+    ) => configuration.Setting(PreferredDatacenters) is { } text ? Names(text) : own;
+
+    public static string Text(PlacementGoal goal) => goal == PlacementGoal.TwoDatacenters ? TwoDatacenters : Majority;
+
+    public static string DurationOrOff(TimeSpan value) => value == TimeSpan.Zero ? Off : GoDuration.Write(value);
+
+    /// <summary>Zero for <see cref="Off"/>; null: the text is no duration.</summary>
+    public static TimeSpan? Duration(string? text) =>
+        text switch
+        {
+            null => null,
+            Off => TimeSpan.Zero,
+            _ => GoDuration.Parse(text),
+        };
+
+    public static string[] Names(string text) =>
+        text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+}

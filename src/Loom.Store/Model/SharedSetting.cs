@@ -1,0 +1,109 @@
+using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Raft.Options;
+using Loom.Store.Options;
+
+namespace Loom.Store.Model;
+
+/// <summary>One setting of the cluster (E13). <see cref="All"/> is the only list of them.</summary>
+/// <param name="Name">In the log, and for users.</param>
+/// <param name="Source">The flag and the option that give its first value.</param>
+/// <param name="Values">What a user may write.</param>
+/// <param name="Own">The value that a member's options give it.</param>
+/// <param name="Parse">The one way to write a user's value; null: it is not allowed.</param>
+internal sealed record SharedSetting(
+    string Name,
+    string Source,
+    string Values,
+    Func<LoomOptions, string> Own,
+    Func<string, string?> Parse
+)
+{
+    public static SharedSetting ReadLeases { get; } =
+        new(
+            ClusterSettings.ReadLeases,
+            "--read-leases, LoomOptions.ReadLeases",
+            $"off, on, or the duration of a lease such as 2s, at most {GoDuration.Write(ClusterSettings.LongestReadLease)}",
+            options => options.ReadLeases ? ClusterSettings.On : ClusterSettings.Off,
+            text =>
+                text == ClusterSettings.On ? text
+                : ClusterSettings.Duration(text) is { Microseconds: 0, Nanoseconds: 0 } duration
+                && duration <= ClusterSettings.LongestReadLease
+                    ? ClusterSettings.DurationOrOff(duration)
+                : null
+        );
+
+    public static SharedSetting Goal { get; } =
+        new(
+            ClusterSettings.Goal,
+            "--placement-goal, LoomOptions.PlacementGoal",
+            "majority or two-datacenters",
+            options => ClusterSettings.Text(options.PlacementGoal),
+            text => text is ClusterSettings.Majority or ClusterSettings.TwoDatacenters ? text : null
+        );
+
+    public static SharedSetting Quota { get; } =
+        new(
+            "quota",
+            "--quota-backend-bytes, LoomOptions.QuotaBytes",
+            "none, or bytes such as 8GiB, 500MiB or 1000000",
+            options => SettingText.Quota(options.EffectiveQuotaBytes),
+            text => SettingText.ParseQuota(text) is { } bytes ? SettingText.Quota(bytes) : null
+        );
+
+    public static SharedSetting History { get; } =
+        new(
+            "history",
+            "--auto-compaction-retention, LoomOptions.AutoCompactionPeriod",
+            "all, a duration of at least 1s such as 24h, or a count such as 10000-revisions",
+            options => SettingText.History((options.AutoCompactionPeriod, options.AutoCompactionRevisions)),
+            text => SettingText.ParseHistory(text) is { } kept ? SettingText.History(kept) : null
+        );
+
+    public static SharedSetting FailoverDelay { get; } =
+        new(
+            ClusterSettings.FailoverDelay,
+            "--autopilot-failover-delay, LoomOptions.AutopilotFailoverDelay",
+            "off, or a duration from 1s to 500h such as 30s",
+            options => ClusterSettings.DurationOrOff(options.AutopilotFailoverDelay),
+            text =>
+                ClusterSettings.Duration(text) is { TotalHours: <= 500 } delay
+                && !RaftOptionTable.AutopilotFailoverDelay.IsTooSmall(delay)
+                    ? ClusterSettings.DurationOrOff(delay)
+                    : null
+        );
+
+    public static SharedSetting PreferredDatacenters { get; } =
+        new(
+            ClusterSettings.PreferredDatacenters,
+            "--preferred-datacenters, LoomOptions.PreferredDatacenters",
+            "datacenters with commas such as east,west, or an empty text",
+            options => string.Join(',', options.PreferredDatacenters),
+            text => text.Length <= ClusterSettings.MaxLength ? string.Join(',', ClusterSettings.Names(text)) : null
+        );
+
+    public static IReadOnlyList<SharedSetting> All { get; } =
+    [ReadLeases, Goal, Quota, History, FailoverDelay, PreferredDatacenters];
+
+    /// <summary>
+    /// What a member offers as first values. The goal is fixed when the cluster forms. A value that the text cannot
+    /// express stays an option of this member.
+    /// </summary>
+    public static string[] FirstValues(LoomOptions options) =>
+        [
+            .. All.Where(one => one != Goal && one.Parse(one.Own(options)) == one.Own(options))
+                .Select(one => $"{one.Name}={one.Own(options)}"),
+        ];
+
+    /// <summary>Most bytes of state; 0: no limit.</summary>
+    public static long QuotaOf(Configuration cluster, LoomOptions options) =>
+        SettingText.ParseQuota(cluster.Setting(Quota.Name)) ?? options.EffectiveQuotaBytes;
+
+    /// <summary>Zero and 0: all history is kept.</summary>
+    public static (TimeSpan Period, long Revisions) HistoryOf(Configuration cluster, LoomOptions options) =>
+        SettingText.ParseHistory(cluster.Setting(History.Name))
+        ?? (options.AutoCompactionPeriod, options.AutoCompactionRevisions);
+
+    /// <summary>The value that a member with these options goes by.</summary>
+    public string InForce(Configuration cluster, LoomOptions options) => cluster.Setting(Name) ?? Own(options);
+}

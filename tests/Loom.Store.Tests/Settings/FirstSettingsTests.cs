@@ -1,0 +1,62 @@
+using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Store.Tests.Events;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Settings;
+
+/// <summary>E13: the options of the members give the settings of a cluster their first values.</summary>
+[TestFixture]
+public sealed class FirstSettingsTests
+{
+    private string root = "";
+
+    [SetUp]
+    public void CreateDirectory() => root = Directory.CreateTempSubdirectory("loom-settings").FullName;
+
+    [TearDown]
+    public void DeleteDirectory() => Directory.Delete(root, recursive: true);
+
+    [Test]
+    public async Task With_the_option_each_member_that_reads_gets_a_read_lease()
+    {
+        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options => options.ReadLeases = true);
+        for (int i = 0; i < 3; i++)
+        {
+            LoomStore reader = cluster[i];
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    await reader.GetAsync("key"u8.ToArray(), ReadConsistency.Linearizable);
+                    return reader.Status.Raft.HoldsReadLease;
+                },
+                holds => holds
+            );
+
+            await cluster[(i + 1) % 3].PutAsync("key"u8.ToArray(), new[] { (byte)i });
+            KeyValue? read = await reader.GetAsync("key"u8.ToArray(), ReadConsistency.Linearizable);
+            Assert.That(read?.Value.ToArray(), Is.EqualTo(new[] { (byte)i }));
+            Assert.That(reader.Status.Configuration.ReadLeaseDuration, Is.EqualTo(TimeSpan.FromSeconds(1)));
+        }
+    }
+
+    [Test]
+    public async Task The_cluster_takes_only_the_values_on_which_all_members_agree()
+    {
+        await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
+        {
+            options.QuotaBytes = 1 << 30;
+            options.ReadLeases = options.Name != "m1";
+            options.AutoCompactionPeriod = options.Name == "m2" ? TimeSpan.Zero : TimeSpan.FromHours(1);
+        });
+        await Wait.UntilAsync(() => cluster[0].Status.Configuration.FeatureLevel >= FeatureLevel.Settings);
+
+        Configuration first = cluster[0].Status.Configuration;
+        Assert.That(first.ReadLeaseDuration, Is.EqualTo(TimeSpan.Zero));
+        Assert.That(
+            string.Join(' ', first.Settings.Select(one => $"{one.Key}={one.Value}")),
+            Is.EqualTo("autopilot-failover-delay=30s preferred-datacenters= quota=1GiB")
+        );
+    }
+}
