@@ -166,6 +166,39 @@ public sealed class ReadLeaseTests
     }
 
     [Test]
+    public void A_leader_that_has_stepped_down_keeps_its_promise()
+    {
+        Hold(standby);
+        long until = standby.Replica.Lease.Published!.Until;
+        Message later = new()
+        {
+            Kind = MessageKind.HeartbeatResponse,
+            From = cluster.Follower.Id,
+            To = leader.Id,
+            Term = leader.Replica.Core.Term + 1,
+            Reject = true,
+        };
+        PeerMessage request = new(later with { Kind = MessageKind.Vote, Index = 1000, LogTerm = later.Term - 1 });
+        cluster.Lose = (_, _, _) => true;
+        leader.Handle(new PeerMessage(later));
+        cluster.Until(() =>
+        {
+            leader.Handle(request);
+            return leader.Log.HardState.Vote == later.From || cluster.Now > 2 * until;
+        });
+        Assert.That(cluster.Now, Is.InRange(until, 2 * until));
+    }
+
+    [Test]
+    public void A_configuration_commits_only_after_the_lease_of_a_holder_that_misses_the_recall()
+    {
+        Hold(standby);
+        cluster.Lose = (_, _, message) => message is Message { Kind: MessageKind.ReadLeaseResponse };
+        SetDuration(2 * Duration);
+        Assert.That(IsHeld(standby), Is.False);
+    }
+
+    [Test]
     public void Once_leases_are_turned_off_none_is_left_and_a_start_waits_for_none()
     {
         Array.ForEach(cluster.Nodes, Hold);

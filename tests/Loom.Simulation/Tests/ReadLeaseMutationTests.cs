@@ -1,0 +1,30 @@
+using Loom.Raft.Diagnostics;
+using Loom.Raft.Tests.Replica;
+using NUnit.Framework;
+
+namespace Loom.Simulation.Tests;
+
+/// <summary>Two rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
+internal sealed class ReadLeaseMutationTests
+{
+    [TearDown]
+    public void SwitchOff() => Mutations.Active = null;
+
+    [Test]
+    public void A_leader_that_does_not_promise_is_caught() =>
+        RequireCaught("G1-leader-does-not-promise", tests => tests.A_leader_that_has_stepped_down_keeps_its_promise());
+
+    [Test]
+    public void A_lease_that_outlives_its_configuration_is_caught() =>
+        RequireCaught("G5-lease-outlives-configuration", tests =>
+            tests.A_configuration_commits_only_after_the_lease_of_a_holder_that_misses_the_recall()
+        );
+
+    private static void RequireCaught(string mutation, Action<ReadLeaseTests> test)
+    {
+        Mutations.Active = mutation;
+        ReadLeaseTests tests = new();
+        tests.Start();
+        Assert.Throws<AssertionException>(() => test(tests));
+    }
+}
