@@ -178,7 +178,7 @@ tests:
           - exp_labels: {severity: warning, job: loom}
             exp_annotations:
               summary: The state of loom uses more than 80 % of its quota.
-              description: At the quota, puts are refused. Delete keys, set --auto-compaction-retention, or raise --quota-backend-bytes.
+              description: At the quota, puts are refused. Delete keys, or change the history or the quota with loom config set.
 
   - name: "LoomAlarm: all members tell of the same alarm"
     interval: 1m

@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The state of {{ $labels.job }} uses more than 80 % of its quota.
-          description: At the quota, puts are refused. Delete keys, set --auto-compaction-retention, or raise --quota-backend-bytes.
+          description: At the quota, puts are refused. Delete keys, or change the history or the quota with loom config set.
 
       - alert: LoomAlarm
         expr: max by (job, kind) (loom_store_alarms) == 1

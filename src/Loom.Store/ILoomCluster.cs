@@ -3,8 +3,9 @@ using Loom.Raft;
 namespace Loom.Store;
 
 /// <summary>
-/// The members of the running cluster, and how they change. Any member takes the calls. Each returns when the change is
-/// committed and in force here; writes go on meanwhile. Cancelling a call stops the waiting, not the change.
+/// The members and the settings of the running cluster, and how they change. Any member takes the calls. Each returns
+/// when the change is committed and in force here; writes go on meanwhile. Cancelling a call stops the waiting, not the
+/// change.
 /// </summary>
 /// <remarks>
 /// A change takes place in one step, however many members it concerns: the majorities of the voters before and after
@@ -77,6 +78,34 @@ public interface ILoomCluster
     /// </summary>
     /// <exception cref="MembershipException">The cluster would refuse the change.</exception>
     MembershipPreview Preview(MembershipChange change);
+
+    /// <summary>The settings of the cluster as this replica knows them. The options gave them their first values.</summary>
+    IReadOnlyList<ClusterSetting> Settings { get; }
+
+    /// <summary>
+    /// Changes a setting for all members. The value is in the log, so it outlives restarts and overrules the members'
+    /// options. A lower quota or a shorter history drops history for good: see <see cref="PreviewSetting"/> first.
+    /// </summary>
+    /// <param name="name">A <see cref="ClusterSetting.Name"/>, such as "quota".</param>
+    /// <param name="value">As <see cref="ClusterSetting.Allowed"/> says, such as "8GiB".</param>
+    /// <param name="acceptRisk">A placement goal with which less may be lost is refused without a reason. So is one with
+    /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader.</param>
+    /// <param name="cancellationToken">Stops the waiting.</param>
+    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. PermissionDenied: users are
+    /// enabled, and the caller is not root. OlderMember: a member runs a version without settings.</exception>
+    /// <exception cref="MembershipException">The cluster refuses the placement goal.</exception>
+    ValueTask<SettingChange> ChangeSettingAsync(
+        string name,
+        string value,
+        string? acceptRisk = null,
+        CancellationToken cancellationToken = default
+    );
+
+    /// <summary>What <see cref="ChangeSettingAsync"/> would do, as far as this member knows. Nothing is changed.</summary>
+    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. NoQuorum: this member hears no
+    /// leader.</exception>
+    /// <exception cref="MembershipException">The cluster would refuse the change.</exception>
+    SettingChange PreviewSetting(string name, string value, string? acceptRisk = null);
 
     /// <summary>
     /// Hands leadership to another voter: the one with this id, or by default the one that holds most of the log. Only

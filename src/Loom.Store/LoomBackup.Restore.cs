@@ -91,6 +91,7 @@ public static partial class LoomBackup
                 );
             }
 
+            Configuration old = backup.Description.Configuration.Configuration;
             return new LoomRestoreReport
             {
                 Backup = backup.Report,
@@ -102,6 +103,7 @@ public static partial class LoomBackup
                 Epoch = header.State.Epoch,
                 Records = header.Content.Records,
                 HasOldToken = backup.Description.HasToken(copy.ClusterToken),
+                OldSettings = [.. SharedSetting.Differing(old, copy).Select(one => one.Describe(old, copy))],
             };
         }
         catch (RaftException exception)

@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
+using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Replica;
 
@@ -12,6 +13,15 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
     public StoreReplica Replica => access.Replica;
 
     public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
+
+    public IReadOnlyList<ClusterSetting> Settings
+    {
+        get
+        {
+            Configuration cluster = access.Replica.Status.Configuration;
+            return [.. SharedSetting.All.Select(one => one.Describe(cluster, access.Replica.Options))];
+        }
+    }
 
     /// <summary>Asks the members for facts that are not in the store, such as their disks, and responds to their requests.</summary>
     /// <exception cref="LoomException">PermissionDenied: users are enabled, and the caller is not root.</exception>
@@ -77,7 +87,7 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         ArgumentNullException.ThrowIfNull(change);
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
         string steps = string.Join(", ", change.Steps.Select(step => $"{step.Kind} {step.Id}".ToLowerInvariant()));
-        access.Replica.Events?.ChangeAsked(CallerAudit.Describe(access), steps);
+        access.Replica.Events?.ChangeAsked(CallerAudit.Describe(access), "the members", steps);
         await CallerAudit
             .NoteAsync(access, AuditNoteCommand.MembersRequest, steps, cancellationToken)
             .ConfigureAwait(false);
@@ -95,6 +105,54 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
         {
             throw NodeErrors.Translate(refused, isWrite: true, CancellationToken.None);
         }
+    }
+
+    public async ValueTask<SettingChange> ChangeSettingAsync(
+        string name,
+        string value,
+        string? acceptRisk = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        SettingRequest request = new(name, value, access.Replica.Options);
+        await RequireRootAsync(cancellationToken).ConfigureAwait(false);
+        await access.Replica.RequireSettingsAsync(cancellationToken).ConfigureAwait(false);
+
+        // The result names the value before, so this replica must know the newest.
+        await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        LoomStatus before = access.Replica.Status;
+        MembershipChange change = request.ChangeOf(before.Configuration, acceptRisk);
+        string asked = $"{name}={change.Setting?.Value}";
+        access.Replica.Events?.ChangeAsked(CallerAudit.Describe(access), "a setting", asked);
+        await CallerAudit
+            .NoteAsync(access, AuditNoteCommand.SettingRequest, asked, cancellationToken)
+            .ConfigureAwait(false);
+        try
+        {
+            await access.Replica.ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
+        }
+        catch (MembershipException refused)
+        {
+            throw request.Refusal(refused);
+        }
+
+        return request.ResultOf(before);
+    }
+
+    public SettingChange PreviewSetting(string name, string value, string? acceptRisk = null)
+    {
+        SettingRequest request = new(name, value, access.Replica.Options);
+        LoomStatus status = access.Replica.Status;
+        try
+        {
+            _ = Preview(request.ChangeOf(status.Configuration, acceptRisk));
+        }
+        catch (MembershipException refused)
+        {
+            throw request.Refusal(refused);
+        }
+
+        return request.ResultOf(status);
     }
 
     public async ValueTask TransferLeadershipAsync(

@@ -34,4 +34,10 @@ public sealed record LoomRestoreReport
     /// started with an empty directory cannot always tell the two clusters apart.
     /// </summary>
     public bool HasOldToken { get; init; }
+
+    /// <summary>
+    /// The settings of the backup's cluster that differ from the options of this restore. A restore does not carry them
+    /// over: the new cluster takes its settings from the options of its first start.
+    /// </summary>
+    public IReadOnlyList<ClusterSetting> OldSettings { get; init; } = [];
 }

@@ -187,12 +187,7 @@ internal static class LoomStoreFactory
             log.LogWarning(StoreEvents.MembersDiffer, "{FirstFlags}", alone);
         }
 
-        if (ListedMembers.OverruledGoal(options, cluster) is { } goal)
-        {
-            log.LogWarning(StoreEvents.GoalDiffers, "{Goal}", goal);
-        }
-
-        if (PreferredDatacenterCheck.Unknown(options, cluster) is { } unknown)
+        if (PreferredDatacenterCheck.Unknown(SharedSetting.InForce(cluster, options), cluster) is { } unknown)
         {
             log.LogWarning(StoreEvents.UnknownDatacenter, "{Unknown}", unknown);
         }

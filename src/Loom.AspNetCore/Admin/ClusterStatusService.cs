@@ -58,6 +58,44 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
         return response;
     }
 
+    public override async Task<SettingsResponse> Settings(SettingsRequest request, ServerCallContext context)
+    {
+        ILoomReplica store = await callers.RequireUserAsync(context);
+        SettingsResponse response = new();
+        response.Settings.AddRange(
+            store.Cluster.Settings.Select(one => new SettingValue
+            {
+                Name = one.Name,
+                Value = one.Value,
+                Shared = one.IsShared,
+                Allowed = one.Allowed,
+            })
+        );
+        return response;
+    }
+
+    public override async Task<ChangeSettingResponse> ChangeSetting(
+        ChangeSettingRequest request,
+        ServerCallContext context
+    )
+    {
+        ILoomCluster cluster = (await callers.RequireRootAsync(context)).Cluster;
+        SettingChange change = request.DryRun
+            ? cluster.PreviewSetting(request.Name, request.Value, request.AcceptRisk)
+            : await cluster.ChangeSettingAsync(
+                request.Name,
+                request.Value,
+                request.AcceptRisk,
+                context.CancellationToken
+            );
+        return new ChangeSettingResponse
+        {
+            Before = change.Before,
+            After = change.After,
+            Effect = change.Effect,
+        };
+    }
+
     internal static ClusterStatusResponse Describe(LoomStatus status, NodeAddresses addresses)
     {
         RaftNodeStatus raft = status.Raft;

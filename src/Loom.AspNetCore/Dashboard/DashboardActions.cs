@@ -49,6 +49,49 @@ internal sealed class DashboardActions(ILoomReplica store, ILogger log)
         return response;
     }
 
+    /// <summary>What <c>loom config get</c> shows. Every user may see it.</summary>
+    public static JsonObject Settings(DashboardCall call) =>
+        new()
+        {
+            ["rows"] = DashboardCall.List(
+                call.Store.Cluster.Settings.Select(one => new JsonObject
+                {
+                    ["name"] = one.Name,
+                    ["value"] = one.Value,
+                    ["shared"] = one.IsShared,
+                    ["allowed"] = one.Allowed,
+                })
+            ),
+        };
+
+    /// <summary>The change of <c>loom config set</c>.</summary>
+    public async Task<JsonObject> SetAsync(DashboardCall call, ConnectionInfo connection)
+    {
+        await call.Store.Auth.RequireRootAsync(call.Token);
+        (string name, string value, string risk) = (
+            call.Text("name"),
+            call.Text("value").Trim(),
+            call.Text("acceptRisk")
+        );
+        SettingChange change;
+        if (call.IsSet("apply"))
+        {
+            change = await call.Store.Cluster.ChangeSettingAsync(name, value, risk, call.Token);
+            Log(connection, $"Set {name} to '{change.After}'");
+        }
+        else
+        {
+            change = call.Store.Cluster.PreviewSetting(name, value, risk);
+        }
+
+        return new JsonObject
+        {
+            ["before"] = change.Before,
+            ["after"] = change.After,
+            ["effect"] = change.Effect,
+        };
+    }
+
     /// <summary>Any member takes the call, and asks the leader to hand over to the voter <c>id</c>.</summary>
     public async Task<JsonObject> TransferAsync(DashboardCall call, ConnectionInfo connection)
     {

@@ -146,6 +146,7 @@ internal sealed class LoomDashboard
             "login" => login.LogInAsync(call, connection),
             "grants" => DashboardLogin.GrantsAsync(call),
             "change" => actions.ChangeAsync(call, connection),
+            "set" => actions.SetAsync(call, connection),
             "transfer" => actions.TransferAsync(call, connection),
             "watches" => lists.WatchesAsync(call),
             "events" => lists.EventsAsync(call),
@@ -170,6 +171,7 @@ internal sealed class LoomDashboard
         return name switch
         {
             "ping" => [],
+            "settings" => DashboardActions.Settings(call),
             "keys" => DashboardKeys.List(call),
             "value" => DashboardKeys.Value(call),
             "history" => await DashboardHistory.ReadAsync(call),

@@ -184,17 +184,14 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
     {
         foreach (PeerHello hello in heard.Values.Where(h => h.ClusterId == newest.ClusterId))
         {
-            Configuration first = newest.Current! with
+            // The goal may have changed since (E13). The cluster id tells which one was the first.
+            foreach (PlacementGoal goal in (PlacementGoal[])[PlacementGoal.Majority, PlacementGoal.TwoDatacenters])
             {
-                Members = hello.Initial,
-                OutgoingVoters = [],
-                FeatureLevel = FeatureLevel.First,
-                ReadLeaseDuration = TimeSpan.Zero,
-                Settings = ClusterSettings.None,
-            };
-            if (InitialConfiguration.ClusterId(first, identity.Token, hello.Origin) == newest.ClusterId)
-            {
-                return first;
+                Configuration first = new(goal, hello.Initial, []);
+                if (InitialConfiguration.ClusterId(first, identity.Token, hello.Origin) == newest.ClusterId)
+                {
+                    return first;
+                }
             }
         }
         return newest.Current!;

@@ -1,4 +1,5 @@
 using Loom.Raft.Consensus;
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
 namespace Loom.Raft.Host;
@@ -6,23 +7,12 @@ namespace Loom.Raft.Host;
 /// <summary>
 /// Asks the <see cref="Autopilot"/> while this member leads. Where it is switched off, it says what it would do.
 /// </summary>
-internal sealed class AutopilotTask
+internal sealed class AutopilotTask(RaftNodeOptions options)
 {
-    private readonly bool isOn;
-    private readonly Autopilot autopilot;
-
-    public AutopilotTask(RaftNodeOptions options)
-    {
-        isOn = options.AutopilotFailoverDelay > TimeSpan.Zero;
-        long gap = options.ElectionTimeout.Ticks * 100;
-        long timeout = (isOn ? options.AutopilotFailoverDelay : TimeSpan.FromSeconds(30)).Ticks * 100;
-        Members = new MemberHealth();
-        // Before that, a silent member still counts as present, and its vote would go nowhere.
-        autopilot = new Autopilot(Math.Max(timeout, gap), Members);
-    }
+    private Autopilot? autopilot;
 
     /// <summary>What this member sees of the others while it leads, as of the last <see cref="Tick"/>.</summary>
-    public MemberHealth Members { get; }
+    public MemberHealth Members { get; } = new();
 
     /// <summary>What it would do now and why, for people; null: this member does not lead.</summary>
     public AutopilotAdvice? Advice { get; private set; }
@@ -33,7 +23,7 @@ internal sealed class AutopilotTask
         if (Advice is not null)
         {
             Members.Forget();
-            autopilot.Forget();
+            autopilot?.Forget();
             Advice = null;
         }
     }
@@ -41,6 +31,13 @@ internal sealed class AutopilotTask
     /// <summary>What to propose now, or null.</summary>
     public ProposedChange? Tick(RaftCore core, IReadOnlyList<PeerView> peers, MemberId self, long lastIndex, long now)
     {
+        TimeSpan delay = ClusterSettings.FailoverDelayOf(core.Configuration, options.AutopilotFailoverDelay);
+        bool isOn = delay > TimeSpan.Zero;
+
+        // Before an election timeout, a silent member still counts as present, and its vote would go nowhere.
+        long timeout = Math.Max((isOn ? delay : TimeSpan.FromSeconds(30)).Ticks, options.ElectionTimeout.Ticks) * 100;
+        autopilot ??= new Autopilot(timeout, Members);
+        autopilot.Timeout = timeout;
         Members.Tick(self, peers, lastIndex, now);
         AutopilotAdvice advice = autopilot.Tick(
             core.Configuration,

@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
 using Loom.Raft.Replica;
 using Loom.Raft.Topology;
 using Microsoft.Extensions.Logging;
@@ -27,6 +28,10 @@ internal sealed class LeaderPlacementTask(HostContext context, RunningReplica ru
             return;
         }
 
+        placement.Preferred = ClusterSettings.PreferredDatacentersOf(
+            core.Configuration,
+            context.Options.PreferredDatacenters
+        );
         BetterLeader? better = placement.Tick(core.Configuration, core.Hears, running.Replica.WriteOrigins);
         if (better is not null)
         {

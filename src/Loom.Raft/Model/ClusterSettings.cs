@@ -61,8 +61,8 @@ internal static class ClusterSettings
         };
 
     /// <summary>Zero: the autopilot is off.</summary>
-    public static TimeSpan FailoverDelayOf(Configuration configuration, RaftNodeOptions own) =>
-        Duration(configuration.Setting(FailoverDelay)) ?? own.AutopilotFailoverDelay;
+    public static TimeSpan FailoverDelayOf(Configuration configuration, TimeSpan own) =>
+        Duration(configuration.Setting(FailoverDelay)) ?? own;
 
     public static IReadOnlyList<string> PreferredDatacentersOf(
         Configuration configuration,

@@ -52,6 +52,13 @@ public sealed record Configuration(
     /// <summary>True while a joint change is under way.</summary>
     public bool IsJoint => OutgoingVoters.Count > 0;
 
+    /// <summary>
+    /// The joint step from one goal to the other (E13): both halves have the same voters. <see cref="Goal"/> is the new
+    /// goal, and a commit must meet both.
+    /// </summary>
+    internal bool IsChangingGoal =>
+        IsJoint && FeatureLevel >= Model.FeatureLevel.Settings && OutgoingVoters.SequenceEqual(Voters);
+
     /// <summary>Ids of the (incoming) voters, sorted.</summary>
     public IEnumerable<MemberId> Voters => Members.Where(m => m.Role == MemberRole.Voter).Select(m => m.Id);
 }

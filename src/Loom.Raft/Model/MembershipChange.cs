@@ -19,4 +19,7 @@ public sealed record MembershipChange(IReadOnlyList<MemberStep> Steps)
     /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader. Default null.
     /// </summary>
     public string? AcceptRisk { get; init; }
+
+    /// <summary>A setting of the cluster and its new value (E13). Such a change has no steps. Null: none.</summary>
+    internal (string Name, string Value)? Setting { get; init; }
 }

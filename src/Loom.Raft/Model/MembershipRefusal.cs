@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Loom.Raft;
 
-/// <summary>Why a change of the members is refused. Values are on the wire: never renumber.</summary>
+/// <summary>Why a change of the members, or of a setting, is refused. Values are on the wire: never renumber.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<MembershipRefusal>))]
 public enum MembershipRefusal : byte
 {

@@ -41,7 +41,7 @@ internal sealed class CommitQuorum
             voters[position] = true;
         }
 
-        twoDatacenters = configuration.Goal == PlacementGoal.TwoDatacenters;
+        twoDatacenters = configuration.Goal == PlacementGoal.TwoDatacenters || configuration.IsChangingGoal;
         twoOutgoingDatacenters =
             twoDatacenters && (IsPlaceOfAllKnown() || TwoDatacenters.CanBeReached(outgoing, datacenters));
     }

@@ -244,7 +244,8 @@ internal sealed class MembershipRequests(
         }
 
         // The configurations in between have left the log.
-        return core.Configurations[0].Index > since && change.Steps.Any(step => step.Kind == MemberStepKind.Add)
+        bool undoesLater = change.Setting is not null || change.Steps.Any(step => step.Kind == MemberStepKind.Add);
+        return core.Configurations[0].Index > since && undoesLater
             ? new MembershipOutcome(RaftErrorCode.OutcomeLost)
             : null;
     }

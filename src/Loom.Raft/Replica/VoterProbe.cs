@@ -4,9 +4,10 @@ using Loom.Raft.Proposals;
 namespace Loom.Raft.Replica;
 
 /// <summary>
-/// Finds out which voters can write, before the leader changes them for a caller (E12). A member that was well a moment
-/// ago may be dead by now. And in a quiet cluster a member whose disk hangs responds to heartbeats and lacks nothing. So
-/// the leader appends an empty entry, and each voter of before and after must flush it or turn out to be missing.
+/// Finds out which voters can write, before the leader changes them or the goal for a caller (E12). A member that was
+/// well a moment ago may be dead by now. And in a quiet cluster a member whose disk hangs responds to heartbeats and
+/// lacks nothing. So the leader appends an empty entry, and each voter of before and after must flush it or turn out to
+/// be missing.
 /// </summary>
 internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, ConsensusDriver consensus, IReplicaLog log)
 {
@@ -20,7 +21,7 @@ internal sealed class VoterProbe(ReplicaOptions options, RaftCore core, Consensu
     /// <param name="wanted">The configuration after the change.</param>
     public bool IsKnown(long now, long askedAt, Configuration current, Configuration wanted)
     {
-        if (wanted.Voters.SequenceEqual(current.Voters))
+        if (wanted.Voters.SequenceEqual(current.Voters) && wanted.Goal == current.Goal)
         {
             return true;
         }

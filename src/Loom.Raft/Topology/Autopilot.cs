@@ -14,10 +14,13 @@ namespace Loom.Raft.Topology;
 /// <param name="members">What the leader sees of the members.</param>
 internal sealed class Autopilot(long timeout, MemberHealth members)
 {
-    private readonly long pause = 2 * timeout;
-    private readonly VoteReturn returns = new(timeout, members);
     private MemberId[] voters = [];
     private long changedAt = long.MinValue;
+
+    /// <summary>The setting may change (E13). The pause since the last change of the voters goes on counting.</summary>
+    public long Timeout { get; set; } = timeout;
+
+    private VoteReturn Returns => new(Timeout, members);
 
     /// <summary>This member does not lead.</summary>
     public void Forget()
@@ -38,8 +41,8 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
             return new AutopilotAdvice(null, "Waiting: the members or the leader are being changed.");
         }
 
-        AutopilotAdvice advice = Repair(current) ?? returns.Next(current) ?? Rest(current);
-        long left = changedAt == long.MinValue ? 0 : changedAt + pause - now;
+        AutopilotAdvice advice = Repair(current) ?? Returns.Next(current) ?? Rest(current);
+        long left = changedAt == long.MinValue ? 0 : changedAt + (2 * Timeout) - now;
 #if LOOM_MUTATIONS
         left = Diagnostics.Mutations.On("E7-no-pause") ? 0 : left;
 #endif
@@ -62,9 +65,9 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
 
     private AutopilotAdvice? Repair(Configuration current)
     {
-        long limit = timeout;
+        long limit = Timeout;
 #if LOOM_MUTATIONS
-        limit = Diagnostics.Mutations.On("E7-no-delay") ? timeout / 2 : limit;
+        limit = Diagnostics.Mutations.On("E7-no-delay") ? Timeout / 2 : limit;
 #endif
         Member[] dead = [.. current.Members.Where(m => m.Role == MemberRole.Voter && members.FailedFor(m.Id) >= limit)];
         if (dead.Length == 0)
@@ -73,7 +76,7 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
         }
 
         MemberId[] missing = [.. current.Members.Where(m => !members.IsWell(m.Id)).Select(m => m.Id)];
-        Member[] fit = [.. current.Members.Where(m => m.Role.IsStandby() && members.WhyUnfit(m.Id, timeout) is null)];
+        Member[] fit = [.. current.Members.Where(m => m.Role.IsStandby() && members.WhyUnfit(m.Id, Timeout) is null)];
         if (VoteMove.Repair(current, dead, fit, missing) is not { } move)
         {
             return new AutopilotAdvice(null, Failure(dead[0]) + WhyNoRepair(current, fit));
@@ -94,7 +97,7 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
     }
 
     private string Failure(Member dead) =>
-        members.UnheardFor(dead.Id) >= timeout
+        members.UnheardFor(dead.Id) >= Timeout
             ? $"{dead.Name} has been unheard for {AutopilotAdvice.Text(members.UnheardFor(dead.Id))}"
             : $"{dead.Name} has written nothing for {AutopilotAdvice.Text(members.FailedFor(dead.Id))}";
 
@@ -105,11 +108,11 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
             .. current
                 .Members.Where(m => m.Role.IsStandby())
                 .Except(fit)
-                .Select(m => $"{m.Name} {members.WhyUnfit(m.Id, timeout)}"),
+                .Select(m => $"{m.Name} {members.WhyUnfit(m.Id, Timeout)}"),
         ];
         string others = unfit.Length == 0 ? "" : $": {string.Join(", ", unfit)}";
         return VoteReturn.AdditionalVotes(current) >= 2
-                ? $". {AutopilotAdvice.Names(current.Members.Where(m => m.IsStandIn))} vote until all voters have been well for {AutopilotAdvice.Text(returns.Delay)}."
+                ? $". {AutopilotAdvice.Names(current.Members.Where(m => m.IsStandIn))} vote until all voters have been well for {AutopilotAdvice.Text(Returns.Delay)}."
             : fit.Length == 0 ? $", and no standby is in order{others}."
             : $", and no standby can help. More could not be lost, or one datacenter would get too many votes{others}.";
     }
@@ -122,9 +125,9 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
             silent is not null && !current.Members.Any(m => m.Role.IsStandby())
                 ? $"{silent.Name} cannot be counted on now, and there is no standby that could get its vote."
             : silent is not null
-                ? $"{silent.Name} cannot be counted on now. After {AutopilotAdvice.Text(timeout)} of that, standbys stand in for it."
+                ? $"{silent.Name} cannot be counted on now. After {AutopilotAdvice.Text(Timeout)} of that, standbys stand in for it."
             : suspended is not null
-                ? $"{suspended.Name} cannot be counted on now, and has no vote. It gets its vote again when it has been well for {AutopilotAdvice.Text(returns.Delay)}."
+                ? $"{suspended.Name} cannot be counted on now, and has no vote. It gets its vote again when it has been well for {AutopilotAdvice.Text(Returns.Delay)}."
             : Promotion.WhyHeldBack(current);
         return reason is null ? AutopilotAdvice.Idle : new AutopilotAdvice(null, reason);
     }

@@ -36,6 +36,9 @@ internal sealed class LeaderPlacement(IReadOnlyList<string> preferred, long heal
     private int attempts;
     private bool rests;
 
+    /// <summary>The setting may change (E13).</summary>
+    public IReadOnlyList<string> Preferred { get; set; } = preferred;
+
     private long Wait => health << attempts;
 
     /// <summary>This member does not lead.</summary>
@@ -135,7 +138,7 @@ internal sealed class LeaderPlacement(IReadOnlyList<string> preferred, long heal
             )
             .MinBy(m => Rank(m.Datacenter, busiest));
         return best is null ? null
-            : preferred.Count > 0
+            : Preferred.Count > 0
                 ? new BetterLeader(best.Id, $"{best.Name} is in {best.Datacenter}, which is preferred to {here}")
             : new BetterLeader(best.Id, $"most writes come from {best.Datacenter}, where {best.Name} is");
     }
@@ -155,20 +158,20 @@ internal sealed class LeaderPlacement(IReadOnlyList<string> preferred, long heal
     /// <summary>Smaller is better. A datacenter that is not in the order comes last.</summary>
     private int Rank(string datacenter, string? busiest)
     {
-        if (preferred.Count == 0)
+        if (Preferred.Count == 0)
         {
             return datacenter == busiest ? 0 : 1;
         }
 
-        for (int i = 0; i < preferred.Count; i++)
+        for (int i = 0; i < Preferred.Count; i++)
         {
-            if (preferred[i] == datacenter)
+            if (Preferred[i] == datacenter)
             {
                 return i;
             }
         }
 
-        return preferred.Count;
+        return Preferred.Count;
     }
 
     private Member? MayLead(Configuration current, MemberId id) =>
@@ -182,7 +185,7 @@ internal sealed class LeaderPlacement(IReadOnlyList<string> preferred, long heal
     /// <summary>The datacenter from which two thirds of the writes of a whole window came; null: none, or not yet.</summary>
     private string? Busiest(Configuration current, IReadOnlyDictionary<MemberId, long> writes, long now)
     {
-        if (preferred.Count > 0 || (windowBegan != long.MinValue && now - windowBegan < DemandWindow))
+        if (Preferred.Count > 0 || (windowBegan != long.MinValue && now - windowBegan < DemandWindow))
         {
             return null;
         }

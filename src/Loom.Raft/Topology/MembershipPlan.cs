@@ -12,7 +12,7 @@ namespace Loom.Raft.Topology;
 internal readonly record struct PlannedChange(Configuration? Wanted, MembershipRefusal Refusal, string Reason)
 {
     /// <summary>The caller's reason for a change after which less may be lost; null: no such change.</summary>
-    public string? AcceptedRisk { get; private init; }
+    public string? AcceptedRisk { get; init; }
 
     public static PlannedChange To(Configuration wanted) => new(wanted, default, "");
 
@@ -27,6 +27,11 @@ internal readonly record struct PlannedChange(Configuration? Wanted, MembershipR
         if (Wanted is null)
         {
             return this;
+        }
+
+        if (Wanted.Goal != current.Goal)
+        {
+            return SettingPlan.ProveGoal(current, Wanted, missing, acceptRisk);
         }
 
         if (JoiningProof.SpreadLoss(current, Wanted) is { } never)
@@ -99,6 +104,11 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
     /// <summary>The configuration that the change leads to, or the first refusal.</summary>
     public PlannedChange Apply(MembershipChange change)
     {
+        if (change is { Setting: (string name, string value), Steps.Count: 0 })
+        {
+            return SettingPlan.Apply(current, name, value);
+        }
+
         if (FaultOf(change) is { } error)
         {
             return PlannedChange.Refused(MembershipRefusal.Invalid, error);
@@ -139,6 +149,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
 
     private static string? FaultOf(MembershipChange change) =>
         change.Steps.Count == 0 ? "the change has no steps"
+        : change.Setting is not null ? "a setting changes alone, and not with members"
         : change.Steps.GroupBy(step => step.Id).FirstOrDefault(steps => steps.Count() > 1) is { } twice
             ? $"the change names the member {twice.Key} twice; give each member one step"
         : change.Steps.Any(step => step.Id.IsNone) ? "a step names no member"

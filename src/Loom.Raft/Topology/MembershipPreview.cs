@@ -23,7 +23,7 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
         {
             throw new RaftException(
                 RaftErrorCode.NoQuorum,
-                "No leader with a quorum of voters is heard, so the members cannot change.",
+                "No leader with a quorum of voters is heard, so neither members nor settings can change.",
                 WriteOutcome.NotApplied
             );
         }

@@ -6,6 +6,7 @@ namespace Loom.Raft.Transport;
 /// Changes of the members on the forward channel:
 /// <code>
 /// change  = term i64 | tag u64 | since i64 | risk text (empty: none) | count u32 | { kind u8 | id u64 | name text | datacenter text | role u8 | peer URLs texts }*
+///           then, of a setting, from that feature level on: name text | value text
 /// outcome = term i64 | tag u64 | error u8 | refusal u8 | reason text | index i64
 /// </code>
 /// </summary>
@@ -28,6 +29,12 @@ internal static class MembershipCodec
             writer.Text(step.Datacenter);
             writer.Byte((byte)step.Role);
             writer.Texts(step.PeerUrls);
+        }
+
+        if (message.Change.Setting is (string name, string value))
+        {
+            writer.Text(name);
+            writer.Text(value);
         }
     }
 
@@ -54,6 +61,7 @@ internal static class MembershipCodec
             steps[i] = DecodeStep(ref reader);
         }
 
+        (string, string)? setting = reader.Remaining > 0 ? (reader.Text(), reader.Text()) : null;
         reader.End();
         return new ForwardChange(
             from,
@@ -61,7 +69,7 @@ internal static class MembershipCodec
             term,
             tag,
             since,
-            new MembershipChange(steps) { AcceptRisk = risk.Length == 0 ? null : risk }
+            new MembershipChange(steps) { AcceptRisk = risk.Length == 0 ? null : risk, Setting = setting }
         );
     }
 

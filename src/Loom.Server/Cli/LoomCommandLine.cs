@@ -116,6 +116,7 @@ internal static class LoomCommandLine
                     Doctor.DoctorCommand.Create(common),
                     BugReport.DebugCommand.Create(common),
                     MemberCommands.Create(common),
+                    ConfigCommands.Create(common),
                     PlanCommand.Create(common),
                     WhyCommand.Create(common),
                     AutopilotCommand.Create(common),

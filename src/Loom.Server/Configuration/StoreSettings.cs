@@ -119,7 +119,7 @@ internal static class StoreSettings
             ? PlacementGoal.TwoDatacenters
             : throw new ConfigurationException(
                 "--placement-goal two-datacenters needs voters in two datacenters, and --initial-cluster does not list two",
-                "put a voter into another datacenter, or leave the goal out; a used data directory keeps the goal of its cluster"
+                "put a voter into another datacenter, or leave the goal out; a running cluster changes its goal with loom config set"
             );
     }
 

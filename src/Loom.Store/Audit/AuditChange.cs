@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Rules;
@@ -52,16 +53,20 @@ internal readonly record struct AuditChange(
     }
 
     /// <summary>
-    /// Whether a record is about users, roles, members or a backup. Only root or a member can cause one, and retention
-    /// keeps it longer than others. Any user can cause logins.
+    /// Whether a record is about users, roles, members, settings or a backup. Only root or a member can cause one, and
+    /// retention keeps it longer than others. Any user can cause logins.
     /// </summary>
     public static bool IsAdministrative(string operation) =>
-        operation is "members" or AuditNoteCommand.MembersRequest or AuditNoteCommand.Backup
+        operation
+            is "members"
+                or AuditNoteCommand.MembersRequest
+                or AuditNoteCommand.SettingRequest
+                or AuditNoteCommand.Backup
         || operation.StartsWith("user-", StringComparison.Ordinal)
         || operation.StartsWith("role-", StringComparison.Ordinal)
         || operation.StartsWith("auth-", StringComparison.Ordinal);
 
-    /// <summary>All members, and not the difference: a member that has restarted does not know those before.</summary>
+    /// <summary>All members and settings, and not the difference: a restarted member does not know those before.</summary>
     public static AuditChange Of(Configuration members)
     {
         IEnumerable<string> all = members.Members.Select(member =>
@@ -71,6 +76,7 @@ internal readonly record struct AuditChange(
         [
             ("members", string.Join(", ", all)),
             ("feature_level", Number(members.FeatureLevel)),
+            .. Settings(members),
         ];
         return new AuditChange(
             "members",
@@ -79,6 +85,13 @@ internal readonly record struct AuditChange(
             members.IsJoint ? [.. list, ("old_voters", string.Join(',', members.OutgoingVoters))] : list
         );
     }
+
+    private static IEnumerable<(string, string)> Settings(Configuration cluster) =>
+        from setting in SharedSetting.All
+        where cluster.FeatureLevel >= FeatureLevel.Settings
+        let value = cluster.Setting(setting.Name)
+        where value is not null
+        select (setting.Name.Replace('-', '_'), value);
 
     private static (string, (string, string)[]) Describe(Command command, WriteBatch batch) =>
         command switch

@@ -17,4 +17,5 @@ internal sealed record AuditNoteCommand(string Operation, AuditActor Actor, stri
 
     public const string Backup = "backup";
     public const string MembersRequest = "members-request";
+    public const string SettingRequest = "setting-request";
 }

@@ -34,7 +34,7 @@ internal static class StoreEvents
     public static readonly EventId PlaceInQueueLost = new(3026, nameof(PlaceInQueueLost));
     public static readonly EventId LockLost = new(3027, nameof(LockLost));
     public static readonly EventId MembersDiffer = new(3028, nameof(MembersDiffer));
-    public static readonly EventId GoalDiffers = new(3029, nameof(GoalDiffers));
+    public static readonly EventId SettingsOverruled = new(3029, nameof(SettingsOverruled));
     public static readonly EventId UnknownDatacenter = new(3030, nameof(UnknownDatacenter));
     public static readonly EventId RecordStoreFailed = new(3031, nameof(RecordStoreFailed));
     public static readonly EventId InstalledStateDamaged = new(3032, nameof(InstalledStateDamaged));

@@ -56,11 +56,12 @@ internal sealed class EventKeeper : IAsyncDisposable
     }
 
     /// <summary>The replicated log does not say who asked for a change of members, so the journal does.</summary>
-    public void ChangeAsked(string caller, string steps) =>
+    public void ChangeAsked(string caller, string what, string steps) =>
         log.LogInformation(
             JournalEvents.MemberChangeAsked,
-            "{Caller} asks this member to change the members: {Steps}",
+            "{Caller} asks this member to change {What}: {Steps}",
             caller,
+            what,
             steps
         );
 

@@ -1,4 +1,6 @@
 using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Events;
@@ -26,6 +28,7 @@ internal sealed class StatusChanges(ILogger log)
         if (members is not null && !ReferenceEquals(members, configuration))
         {
             Compare(members, configuration);
+            CompareSettings(members, configuration);
         }
 
         members = configuration;
@@ -78,6 +81,23 @@ internal sealed class StatusChanges(ILogger log)
             else if (isKnown)
             {
                 log.LogInformation(JournalEvents.MemberBack, "This member is connected to {Member} again", title);
+            }
+        }
+    }
+
+    private void CompareSettings(Configuration before, Configuration now)
+    {
+        // The first values are no change: the members went by them before.
+        if (before.FeatureLevel < FeatureLevel.Settings)
+        {
+            return;
+        }
+
+        foreach (string name in SharedSetting.All.Select(one => one.Name))
+        {
+            if (now.Setting(name) is { } value && value != before.Setting(name))
+            {
+                log.LogInformation(JournalEvents.SettingChanged, "The setting {Name} is now '{Value}'", name, value);
             }
         }
     }

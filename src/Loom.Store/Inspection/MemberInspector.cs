@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text.Json;
 using Loom.Raft;
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 
 namespace Loom.Store.Inspection;
 
@@ -66,15 +67,16 @@ internal sealed class MemberInspector : IDisposable
             node.Status.Peers.Select(peer => probe.MeasureAsync(peer.Id, wait, stop))
         );
         Task<(DiskReport?, string?)> disk = machine.DiskAsync(wait * 0.75, stop);
+        LoomOptions inForce = SharedSetting.InForce(node.Configuration, options);
         MemberReport facts = new()
         {
             Version = Version,
             Process = machine.Process(),
             Certificates = CertificateReport.Read("peer", options.PeerTls),
             ElectionTimeoutMilliseconds = options.ElectionTimeout.TotalMilliseconds,
-            PreferredDatacenters = options.PreferredDatacenters,
+            PreferredDatacenters = inForce.PreferredDatacenters,
             BackupProblem = backupProblem(),
-            Settings = OwnSettings.Of(options),
+            Settings = OwnSettings.Of(inForce),
             Links = await links.ConfigureAwait(false),
         };
         (facts.Disk, facts.DiskProblem) = await disk.ConfigureAwait(false);

@@ -28,6 +28,8 @@ internal sealed class AutoCompaction(TimeSpan period, long revisions)
     private long triedAt = long.MinValue;
     private bool compactedOnce;
 
+    public (TimeSpan Period, long Revisions) Kept { get; } = (period, revisions);
+
     public bool IsOn => keep > 0 || revisions > 0;
 
     private long Interval => IntervalOf(keep);

@@ -58,15 +58,6 @@ internal static class ListedMembers
                 + "List all members (--initial-cluster, LoomOptions.InitialCluster), and set --initial-cluster-state existing (LoomOptions.JoinOnly)."
             : null;
 
-    /// <summary>
-    /// One line for the log; null: the cluster has the goal that was asked for, or a stricter one than the default.
-    /// </summary>
-    public static string? OverruledGoal(LoomOptions options, Configuration cluster) =>
-        options.PlacementGoal == PlacementGoal.TwoDatacenters && cluster.Goal == PlacementGoal.Majority
-            ? "The placement goal two-datacenters is ignored: it counts only when a cluster forms. This cluster acknowledges a write that any majority of the voters has flushed. "
-                + "To change the goal, take a backup, and make a new cluster of it with loom restore --placement-goal two-datacenters (LoomOptions.PlacementGoal)."
-            : null;
-
     /// <summary>A start without a list, which only says where this member is reached.</summary>
     private static string? TakenAddress(InitialMember self, Configuration cluster) =>
         cluster.Members.FirstOrDefault(other => other.Name != self.Name && other.PeerUrls.Any(self.PeerUrls.Contains))

@@ -29,7 +29,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     private readonly TimeProvider time;
     private readonly ILogger log;
     private readonly SpaceTask space;
-    private readonly AutoCompaction compaction;
+    private readonly LiveSettings settings;
     private readonly QuotaHistory history;
     private readonly LeaseExpiry leases;
     private readonly TokenTask tokens;
@@ -39,6 +39,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     // Still asked for by calls that are under way when this has ended.
     private readonly CancellationToken ending;
     private readonly Task looking;
+    private AutoCompaction compaction = new(TimeSpan.Zero, 0);
     private Task spacing = Task.CompletedTask;
     private Task compacting = Task.CompletedTask;
     private Task raising = Task.CompletedTask;
@@ -74,10 +75,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         this.freeBytes = freeBytes;
         this.time = time;
         this.log = log;
-        QuotaBytes = options.EffectiveQuotaBytes;
+        settings = new LiveSettings(node, options, log);
         space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
-        compaction = new AutoCompaction(options.AutoCompactionPeriod, options.AutoCompactionRevisions);
-        history = new QuotaHistory(machine, QuotaBytes, space.ClearBelowBytes, propose, log);
+        history = new QuotaHistory(machine, settings, propose, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
         tokens = new TokenTask(
             machine,
@@ -98,7 +98,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     public AuditNotes Notes { get; }
 
     /// <summary>Most bytes of state; 0: no quota.</summary>
-    public long QuotaBytes { get; }
+    public long QuotaBytes => settings.Now.EffectiveQuotaBytes;
 
     /// <summary>Free bytes of the data directory's file system at the last look; -1: not known.</summary>
     public long FreeBytes => Volatile.Read(ref free);
@@ -110,7 +110,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
 
     /// <summary>Whether a put of this cost would pass the quota. Any thread.</summary>
-    public bool FitsQuota(long cost) => QuotaBytes <= 0 || machine.Current.Sizes.InUseBytes + cost < QuotaBytes;
+    public bool FitsQuota(long cost) =>
+        QuotaBytes is var quota && (quota <= 0 || machine.Current.Sizes.InUseBytes + cost < quota);
 
     /// <summary>
     /// Whether a put of this cost passes the quota once history has made room. Any thread.
@@ -139,7 +140,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             {
                 bool isDue =
                     !machine.Current.Alarms.Has(AlarmKind.NoSpace)
-                    && machine.Current.Sizes.InUseBytes >= space.ClearBelowBytes
+                    && machine.Current.Sizes.InUseBytes >= SpaceTask.ClearBelow(QuotaBytes)
                     && !closing.IsCancellationRequested;
                 raising = isDue ? RaiseAsync() : Task.CompletedTask;
             }
@@ -226,6 +227,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             return;
         }
 
+        FollowSettings(raft.MemberId);
         Notes.Tick(raft, stop);
         StateGeneration state = machine.Current;
         bool leads = raft.Leader == raft.MemberId && !raft.NoQuorum;
@@ -250,6 +252,19 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         )
         {
             compacting = CompactAsync(revision, stop);
+        }
+    }
+
+    private void FollowSettings(MemberId self)
+    {
+        settings.Compare(self);
+        LoomOptions options = settings.Now;
+        space.QuotaBytes = options.EffectiveQuotaBytes;
+
+        // The ages of the revisions begin anew, as after a restart. So a change never drops younger history than it says.
+        if (compaction.Kept != (options.AutoCompactionPeriod, options.AutoCompactionRevisions))
+        {
+            compaction = new AutoCompaction(options.AutoCompactionPeriod, options.AutoCompactionRevisions);
         }
     }
 
@@ -365,6 +380,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
     private async Task CompactAsync(long revision, CancellationToken stop)
     {
+        AutoCompaction asking = compaction;
         bool refused = false;
         bool done = await TryAsync(async () =>
             {
@@ -381,7 +397,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             .ConfigureAwait(false);
         if (done)
         {
-            compaction.Done(Now);
+            asking.Done(Now);
         }
 
         if (done && !refused)

@@ -17,6 +17,6 @@ internal static class PreferredDatacenterCheck
         // A member that joins reads the log from its beginning: the cluster that it knows is one of long ago.
         return unknown.Length == 0 || cluster.Members.All(member => member.Name != options.Name)
             ? null
-            : $"The leader is to stand in {string.Join(", ", unknown)} (--preferred-datacenters, LoomOptions.PreferredDatacenters), and no member is there. The members are in {string.Join(", ", places.Order(StringComparer.Ordinal))}.";
+            : $"The leader is to stand in {string.Join(", ", unknown)} (loom config get preferred-datacenters), and no member is there. The members are in {string.Join(", ", places.Order(StringComparer.Ordinal))}.";
     }
 }

@@ -14,15 +14,12 @@ namespace Loom.Store.Maintenance;
 /// It goes too only if writes are refused otherwise, and much of it is of jobs or of keys with a lease.
 /// </summary>
 /// <param name="machine">The state.</param>
-/// <param name="quotaBytes">Most bytes of state; 0: no quota, and nothing to do.</param>
-/// <param name="nearBytes">From this size on the leader drops old history by itself. Every member does when its own
-/// quota would refuse a put.</param>
+/// <param name="settings">Have the quota. Without one there is nothing to do.</param>
 /// <param name="propose">Proposes a compaction.</param>
 /// <param name="log">Told once an hour at most.</param>
 internal sealed class QuotaHistory(
     LoomStateMachine machine,
-    long quotaBytes,
-    long nearBytes,
+    LiveSettings settings,
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
     ILogger log
 )
@@ -39,7 +36,7 @@ internal sealed class QuotaHistory(
     private static readonly TimeSpan TrimWait = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock gate = new();
-    private readonly RevisionAges ages = new(quotaBytes > 0 ? KeptMilliseconds : 0, PauseMilliseconds);
+    private readonly RevisionAges ages = new(KeptMilliseconds, PauseMilliseconds);
     private Task dropping = Task.CompletedTask;
     private long old;
     private long againAt = long.MinValue;
@@ -58,6 +55,13 @@ internal sealed class QuotaHistory(
         }
     }
 
+    private long QuotaBytes => settings.Now.EffectiveQuotaBytes;
+
+    /// <summary>
+    /// From this size on the leader drops old history by itself. Every member does when the quota would refuse a put.
+    /// </summary>
+    private long NearBytes => SpaceTask.ClearBelow(QuotaBytes);
+
     /// <summary>Samples ages, and drops what is old where the state is near its quota. One thread.</summary>
     public void Tick(long now, bool leads, CancellationToken stop)
     {
@@ -66,14 +70,14 @@ internal sealed class QuotaHistory(
         Volatile.Write(ref old, ages.Newest(now));
 
         // The alarm refuses puts that would fit, so no put asks for room.
-        if (leads && state.Alarms.Has(AlarmKind.NoSpace) && state.Sizes.InUseBytes >= nearBytes && HasTransient(state))
+        if (leads && state.Alarms.Has(AlarmKind.NoSpace) && state.Sizes.InUseBytes >= NearBytes && HasTransient(state))
         {
             _ = MakeRoomAsync(dropsYoung: true, stop);
         }
 
         if (
-            quotaBytes <= 0
-            || state.Sizes.InUseBytes < (leads ? nearBytes : quotaBytes)
+            QuotaBytes <= 0
+            || state.Sizes.InUseBytes < (leads ? NearBytes : QuotaBytes)
             || !HasOld(state)
             || now < againAt
         )
@@ -87,9 +91,9 @@ internal sealed class QuotaHistory(
             logAt = now + LogAgainMilliseconds;
             log.LogWarning(
                 StoreEvents.HistoryDroppedForQuota,
-                "The state has {InUse} of the {Quota} bytes of its quota. History older than {Minutes} minutes is dropped now, and each time this happens. To avoid it, compact regularly (--auto-compaction-retention, LoomOptions.AutoCompactionPeriod) or raise --quota-backend-bytes (LoomOptions.QuotaBytes)",
+                "The state has {InUse} of the {Quota} bytes of its quota. History older than {Minutes} minutes is dropped now, and each time this happens. To avoid it, keep less history (loom config set history 1h) or raise the quota (loom config set quota SIZE)",
                 state.Sizes.InUseBytes,
-                quotaBytes,
+                QuotaBytes,
                 KeptMilliseconds / 60_000
             );
         }
@@ -123,7 +127,7 @@ internal sealed class QuotaHistory(
 
     /// <summary>A small gain would make each reader of pages begin again, and soon once more.</summary>
     private bool HasTransient(StateGeneration state) =>
-        quotaBytes > 0 && state.TransientHistoryBytes >= (quotaBytes - nearBytes) / 2;
+        QuotaBytes > 0 && state.TransientHistoryBytes >= (QuotaBytes - NearBytes) / 2;
 
     private bool IsTrimming(StateGeneration state) =>
         machine.Trimming.Done < state.CompactRevision && Volatile.Read(ref heldUp) != state.CompactRevision;

@@ -57,9 +57,14 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
     /// </summary>
     public bool IsLow { get; private set; }
 
+    /// <summary>The setting may change (E13).</summary>
+    public long QuotaBytes { get; set; } = quotaBytes;
+
+    private long ClearBelowBytes => ClearBelow(QuotaBytes);
+
     /// <summary>At this size the quota's alarm clears itself: a tenth below the quota, at most 64 MiB.</summary>
-    public long ClearBelowBytes { get; } =
-        quotaBytes <= 0 ? long.MaxValue : quotaBytes - Math.Min(quotaBytes / 10, LargestMarginBytes);
+    public static long ClearBelow(long quota) =>
+        quota <= 0 ? long.MaxValue : quota - Math.Min(quota / 10, LargestMarginBytes);
 
     public SpaceOrders Tick(SpaceView seen)
     {
@@ -82,9 +87,9 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
             commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.LowDisk, self, IsAutomatic: true)));
         }
 
-        // A put that came by a member with a larger quota, or without one, has filled the state. It is applied; the
-        // next one is refused, as in etcd.
-        if (quotaBytes > 0 && seen.InUseBytes >= quotaBytes && !seen.MakesRoom && !seen.Alarms.Has(AlarmKind.NoSpace))
+        // The quota was lowered, or a put came by a member with a larger one. That put is applied; the next one is
+        // refused, as in etcd.
+        if (QuotaBytes > 0 && seen.InUseBytes >= QuotaBytes && !seen.MakesRoom && !seen.Alarms.Has(AlarmKind.NoSpace))
         {
             commands.Add(new AlarmCommand(Raises: true, new Alarm(AlarmKind.NoSpace, self, IsAutomatic: true)));
         }

@@ -144,7 +144,7 @@ internal static class ErrorTable
             LoomErrorCode.NoSpace,
             "no space",
             "The data has reached its quota, the alarm NOSPACE is active, or too many members are short of disk. Puts are refused. Deletes, compactions and reads still work.",
-            "See the cause with: loom status. At the quota, delete keys, then: etcdctl compaction REVISION; or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes). On a full disk, free space. An alarm that a call raised stays until: etcdctl alarm disarm."
+            "See the cause with: loom status. At the quota, delete keys, then: etcdctl compaction REVISION; or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync). On a full disk, free space. An alarm that a call raised stays until: etcdctl alarm disarm."
         ),
         new(
             LoomErrorCode.CorruptAlarm,
@@ -179,7 +179,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.MembershipRefused,
             "members not changed",
-            "The cluster refuses a change of its members: the message says why.",
+            "The cluster refuses a change of its members, or of a setting: the message says why.",
             "See the members with: loom member list. Try a change first with --dry-run."
         ),
         new(

@@ -11,6 +11,10 @@ namespace Loom.Store;
 /// <c>./loom-data</c>.
 /// Copied and validated once at open; all faults come in one message.
 /// </summary>
+/// <remarks>
+/// Some options only give the first value of a setting of the cluster. The cluster keeps that value, and a later start
+/// with another one only logs a warning. <c>store.Cluster.ChangeSettingAsync</c> changes it.
+/// </remarks>
 public sealed class LoomOptions
 {
     private TimeSpan? autoCompactionPeriod;
@@ -72,7 +76,7 @@ public sealed class LoomOptions
     /// </summary>
     public TimeSpan ElectionTimeout { get; set; } = RaftOptionTable.ElectionTimeout.Default;
 
-    /// <summary>What a commit must survive; set at formation. Default Majority.</summary>
+    /// <summary>What a commit must survive: the first value of the setting "placement-goal". Default Majority.</summary>
     public PlacementGoal PlacementGoal { get; set; } = PlacementGoal.Majority;
 
     /// <summary>
@@ -84,21 +88,21 @@ public sealed class LoomOptions
     /// <summary>
     /// A voter that is unheard for so long gives its vote to a standby, so that one more member may be lost. It gets a
     /// vote again once it has been back for ten times as long. 0: votes never move by themselves. Default 30 s; 0, or at
-    /// least 1 s.
+    /// least 1 s. It is the first value of the setting "autopilot-failover-delay".
     /// </summary>
     public TimeSpan AutopilotFailoverDelay { get; set; } = RaftOptionTable.AutopilotFailoverDelay.Default;
 
     /// <summary>
     /// Datacenters in which the leader should stand, the best first; the same on every member. The leader hands over
     /// when a voter in a better one has been well for a minute. Default empty: leadership moves to the datacenter that
-    /// two thirds of the writes come from.
+    /// two thirds of the writes come from. It is the first value of the setting "preferred-datacenters".
     /// </summary>
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
 
     /// <summary>
     /// A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits
     /// until the holders have received it. A lease lasts one <see cref="ElectionTimeout"/>, and a dead holder delays
-    /// writes for that long, once. It counts when a cluster gets its first settings, if all members have it. Default
+    /// writes for that long, once. It is the first value of the setting "read-leases", if all members have it. Default
     /// false.
     /// </summary>
     public bool ReadLeases { get; set; }
@@ -157,7 +161,7 @@ public sealed class LoomOptions
     /// <c>--quota-backend-bytes</c>. At the limit puts are refused (<see cref="LoomErrorCode.NoSpace"/>) until a tenth
     /// of it, at most 64 MiB, is free again; deletes, compactions and all else go on. Default 0: 2 GiB. Negative: no
     /// limit.
-    /// The same on every member, or the smallest counts.
+    /// It is the first value of the setting "quota".
     /// </summary>
     public long QuotaBytes { get; set; }
 
@@ -178,7 +182,7 @@ public sealed class LoomOptions
     /// <summary>
     /// Compacts history older than this by itself, as etcd's <c>--auto-compaction-mode periodic</c>. 0: never, and then
     /// memory grows with every write. While it is not set and <see cref="AutoCompactionRevisions"/> is, it reads as 0.
-    /// Default 1 h; 0, or at least 1 s.
+    /// Default 1 h; 0, or at least 1 s. It is the first value of the setting "history".
     /// </summary>
     public TimeSpan AutoCompactionPeriod
     {
@@ -190,7 +194,8 @@ public sealed class LoomOptions
 
     /// <summary>
     /// Compacts all but the newest so many revisions by itself, every five minutes, as etcd's <c>--auto-compaction-mode
-    /// revision</c>. 0: never. Not together with a period. Default 0; at least 0.
+    /// revision</c>. 0: never. Not together with a period. Default 0; at least 0. It is the first value of the setting
+    /// "history".
     /// </summary>
     public long AutoCompactionRevisions { get; set; }
 

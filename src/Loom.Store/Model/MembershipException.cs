@@ -2,7 +2,7 @@ using Loom.Raft;
 
 namespace Loom.Store;
 
-/// <summary>The cluster refuses a change of its members. Nothing was changed.</summary>
+/// <summary>The cluster refuses a change of its members, or of a setting. Nothing was changed.</summary>
 public sealed class MembershipException : LoomException
 {
     /// <summary>Creates it.</summary>

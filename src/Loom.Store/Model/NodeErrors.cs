@@ -66,7 +66,8 @@ internal static class NodeErrors
     /// <param name="names">The members that hold the request up.</param>
     /// <param name="isKnown">They run an older version. False: they are not connected, so they may.</param>
     /// <param name="what">What an older version does not read.</param>
-    public static LoomException OlderMember(IReadOnlyList<string> names, bool isKnown, string what)
+    /// <param name="otherwise">What the caller can do without an upgrade.</param>
+    public static LoomException OlderMember(IReadOnlyList<string> names, bool isKnown, string what, string otherwise)
     {
         string who = names.Count == 0 ? "a member" : string.Join(", ", names);
         string state = (isKnown, names.Count) switch
@@ -78,7 +79,7 @@ internal static class NodeErrors
         };
         return new(
             LoomErrorCode.OlderMember,
-            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, or split the request."
+            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, or {otherwise}."
         );
     }
 
@@ -133,13 +134,13 @@ internal static class NodeErrors
     public static LoomException QuotaReached(long bytes, long cost, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or restart the members with a larger --quota-backend-bytes (LoomOptions.QuotaBytes)."
+            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
     public static LoomException NoRoomForJobs(long bytes, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise --quota-backend-bytes (LoomOptions.QuotaBytes)."
+            $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
     public static LoomException NoDisk(string why) =>

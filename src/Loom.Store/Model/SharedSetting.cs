@@ -95,15 +95,43 @@ internal sealed record SharedSetting(
                 .Select(one => $"{one.Name}={one.Own(options)}"),
         ];
 
-    /// <summary>Most bytes of state; 0: no limit.</summary>
-    public static long QuotaOf(Configuration cluster, LoomOptions options) =>
-        SettingText.ParseQuota(cluster.Setting(Quota.Name)) ?? options.EffectiveQuotaBytes;
+    /// <summary>A member's options, with the cluster's values in place of its own.</summary>
+    public static LoomOptions InForce(Configuration cluster, LoomOptions own)
+    {
+        LoomOptions options = own.Copy();
+        if (SettingText.ParseQuota(cluster.Setting(Quota.Name)) is { } bytes)
+        {
+            options.QuotaBytes = bytes == 0 ? -1 : bytes;
+        }
 
-    /// <summary>Zero and 0: all history is kept.</summary>
-    public static (TimeSpan Period, long Revisions) HistoryOf(Configuration cluster, LoomOptions options) =>
-        SettingText.ParseHistory(cluster.Setting(History.Name))
-        ?? (options.AutoCompactionPeriod, options.AutoCompactionRevisions);
+        if (SettingText.ParseHistory(cluster.Setting(History.Name)) is { } kept)
+        {
+            (options.AutoCompactionPeriod, options.AutoCompactionRevisions) = kept;
+        }
+
+        options.PlacementGoal = cluster.Goal;
+        options.ReadLeases = cluster.ReadLeaseDuration > TimeSpan.Zero;
+        options.AutopilotFailoverDelay = ClusterSettings.FailoverDelayOf(cluster, own.AutopilotFailoverDelay);
+        options.PreferredDatacenters = ClusterSettings.PreferredDatacentersOf(cluster, own.PreferredDatacenters);
+        return options;
+    }
+
+    /// <summary>The settings for which the cluster has another value than these options give.</summary>
+    public static IEnumerable<SharedSetting> Differing(Configuration cluster, LoomOptions own)
+    {
+        LoomOptions inForce = InForce(cluster, own);
+        return All.Where(one => one.Own(own) != one.Own(inForce));
+    }
+
+    /// <exception cref="LoomException">InvalidRequest: there is no such setting.</exception>
+    public static SharedSetting Named(string name) =>
+        All.FirstOrDefault(one => one.Name == name)
+        ?? throw new LoomException(
+            LoomErrorCode.InvalidRequest,
+            $"The cluster has no setting of this name. Nothing was changed. Its settings are: {string.Join(", ", All.Select(one => one.Name))}."
+        );
 
     /// <summary>The value that a member with these options goes by.</summary>
-    public string InForce(Configuration cluster, LoomOptions options) => cluster.Setting(Name) ?? Own(options);
+    public ClusterSetting Describe(Configuration cluster, LoomOptions own) =>
+        new(Name, cluster.Setting(Name) ?? Own(own), IsShared: cluster.Setting(Name) is not null, Values);
 }

@@ -76,14 +76,14 @@ internal sealed class SurvivingVoters
 
     /// <summary>
     /// The voters before a change. Where one of them is no member any more, its datacenter is not known. Then a majority
-    /// is taken to be enough.
+    /// is taken to be enough. So it is where the goal changes, because one of the two goals asks for no more.
     /// </summary>
     private static Configuration Before(Configuration joint)
     {
         Member[] members = [.. joint.Members.Where(m => joint.OutgoingVoters.Contains(m.Id))];
         bool areKnown = members.Length == joint.OutgoingVoters.Count;
         return new Configuration(
-            areKnown ? joint.Goal : PlacementGoal.Majority,
+            areKnown && !joint.IsChangingGoal ? joint.Goal : PlacementGoal.Majority,
             [
                 .. joint.OutgoingVoters.Select(id =>
                     (joint.Find(id) ?? new Member(id, 0, "", "", MemberRole.Voter, [], [])) with

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 
@@ -55,9 +56,19 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
     public ValueTask RequireAsync(byte[] payload, CancellationToken cancellationToken) =>
         CommandLevel.Of(payload) is var level && level <= reached
             ? ValueTask.CompletedTask
-            : WaitAsync(level, payload, cancellationToken);
+            : WaitAsync(level, Describe(payload), "split the request", cancellationToken);
 
-    private async ValueTask WaitAsync(int level, byte[] payload, CancellationToken cancellationToken)
+    /// <summary>Returns once all members know settings of the cluster.</summary>
+    /// <exception cref="LoomException">OlderMember: one of them does not. NoQuorum: it is not known.</exception>
+    public ValueTask RequireSettingsAsync(CancellationToken cancellationToken) =>
+        WaitAsync(
+            FeatureLevel.Settings,
+            "settings of the cluster",
+            "change the flags of each member",
+            cancellationToken
+        );
+
+    private async ValueTask WaitAsync(int level, string what, string otherwise, CancellationToken cancellationToken)
     {
         long began = time.GetTimestamp();
         while (true)
@@ -78,12 +89,12 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
             string[] old = Names(status, peer => peer.ProtocolVersion > 0 && peer.ProtocolVersion < level);
             if (old.Length > 0)
             {
-                throw NodeErrors.OlderMember(old, isKnown: true, Describe(payload));
+                throw NodeErrors.OlderMember(old, isKnown: true, what, otherwise);
             }
 
             if (time.GetElapsedTime(began) >= timeout)
             {
-                throw NodeErrors.OlderMember(Names(status, peer => !peer.Connected), isKnown: false, Describe(payload));
+                throw NodeErrors.OlderMember(Names(status, peer => !peer.Connected), isKnown: false, what, otherwise);
             }
 
             await PauseAsync(cancellationToken).ConfigureAwait(false);

@@ -154,6 +154,10 @@ internal sealed partial class StoreReplica
         }
     }
 
+    /// <inheritdoc cref="FeatureGate.RequireSettingsAsync"/>
+    public ValueTask RequireSettingsAsync(CancellationToken cancellationToken) =>
+        features.RequireSettingsAsync(cancellationToken);
+
     public async ValueTask<Configuration> ChangeMembersAsync(
         MembershipChange change,
         CancellationToken cancellationToken

@@ -156,7 +156,7 @@ internal static class WriteCauses
             "Compare that with the round trips in loom status. If they are shorter, check the link and the load of both machines. "
                 + (
                     member == report.Member
-                        ? "Otherwise write nearer to the leader, or move it with --preferred-datacenters (LoomOptions.PreferredDatacenters)."
+                        ? "Otherwise write nearer to the leader, or move it with: loom config set preferred-datacenters NAME."
                         : "Otherwise place the voters nearer to each other."
                 )
         );

@@ -88,7 +88,7 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
         CancellationToken cancellationToken = default
     ) =>
         throw new NotSupportedException(
-            "The members of a store in memory cannot change. Nothing was changed. Test this with stores from LoomStore.OpenAsync."
+            "The members and the settings of a store in memory cannot change. Nothing was changed. Test this with stores from LoomStore.OpenAsync."
         );
 
     public ValueTask<RaftSnapshot> CaptureSnapshotAsync(CancellationToken cancellationToken = default) =>

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -20,6 +21,27 @@ public sealed class LeaderPlacementHostTests
         }
 
         await cluster.StopAsync("south");
+        while (await cluster.LeaderAsync() != "west")
+        {
+            await Task.Delay(20, limit);
+        }
+    }
+
+    [Test]
+    public async Task The_setting_of_the_cluster_overrules_the_option()
+    {
+        await using RealCluster cluster = RealCluster.OfThree();
+        cluster.Change = o => o.PreferredDatacenters = ["dc-south"];
+        await cluster.StartAllAsync();
+        CancellationToken limit = RealCluster.Soon();
+        await cluster["east"].WaitAsync(status => status.FeatureLevel >= FeatureLevel.Settings, limit);
+        while (await cluster.LeaderAsync() != "south")
+        {
+            await Task.Delay(20, limit);
+        }
+
+        MembershipChange change = new([]) { Setting = (ClusterSettings.PreferredDatacenters, "dc-west") };
+        _ = await cluster["east"].ChangeMembersAsync(change, limit);
         while (await cluster.LeaderAsync() != "west")
         {
             await Task.Delay(20, limit);

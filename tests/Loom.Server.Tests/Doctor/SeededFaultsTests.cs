@@ -105,15 +105,14 @@ internal sealed class SeededFaultsTests
             () =>
             {
                 cluster["south"].Kill();
-                string[] odd = ["--election-timeout", "2s", "--preferred-datacenters", "mars"];
+                string[] odd = ["--election-timeout", "2s"];
                 (cluster["south"].Environment, cluster["south"].OpenFiles) = (environment, 1024);
                 cluster.Start("south", [.. Peer("south"), .. odd]);
             },
             "clock-offset south",
             "memory-low south",
             "file-limit-low south",
-            "settings-differ",
-            "datacenter-unknown south"
+            "settings-differ"
         );
         await cluster.DoctorUntilAsync(run =>
             run.Findings.Where(one => one.StartsWith("clock", StringComparison.Ordinal))

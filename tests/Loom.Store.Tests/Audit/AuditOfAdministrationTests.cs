@@ -38,6 +38,28 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
     }
 
     [Test]
+    public async Task Only_root_changes_a_setting_and_the_feed_has_the_request_and_the_result()
+    {
+        await using LoomStore store = await OpenAsync();
+        await Users.EnableAsync(store);
+        AssertRefused(
+            async () => await store.As(LoomIdentity.OfUser("ann")).Cluster.ChangeSettingAsync("quota", "1GiB"),
+            LoomErrorCode.PermissionDenied
+        );
+        await store.As(LoomIdentity.OfUser("root")).Cluster.ChangeSettingAsync("quota", "8GiB");
+
+        List<AuditRecord> feed = [];
+        await foreach (AuditRecord record in store.Diagnostics.AuditAsync(new()))
+        {
+            feed.Add(record);
+        }
+
+        AuditRecord asked = feed.Single(record => record.Operation == "setting-request");
+        Assert.That((asked.User, asked.Details["asked"]), Is.EqualTo(("root", "quota=8GiB")));
+        Assert.That((feed[^1].Operation, feed[^1].Details["quota"]), Is.EqualTo(("members", "8GiB")));
+    }
+
+    [Test]
     [Category(Tier.Slow)]
     public async Task A_flood_of_puts_leaves_the_records_of_users_and_roles()
     {

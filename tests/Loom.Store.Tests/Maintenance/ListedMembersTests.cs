@@ -92,7 +92,7 @@ internal sealed class ListedMembersTests
         LoomOptions options = Options("n1", "", warnings);
         options.PlacementGoal = PlacementGoal.TwoDatacenters;
         await using LoomStore store = await LoomStore.OpenAsync(options);
-        Assert.That(warnings.Text, Does.Contain("The placement goal two-datacenters is ignored"));
+        Assert.That(warnings.Text, Does.Contain("placement-goal is 'majority', not 'two-datacenters'"));
         Assert.That(store.Status.Configuration.Goal, Is.EqualTo(PlacementGoal.Majority));
     }
 

@@ -134,6 +134,23 @@ internal sealed class ClusterTests : BrowserTest
         Assert.That((Find("east1"), Find("east2")!.Role), Is.EqualTo(((Member?)null, MemberRole.Voter)));
     }
 
+    [Test]
+    public async Task A_setting_changes_only_after_its_dry_run()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await Tab.GotoAsync(fleet.Url("east1") + "#/settings");
+        await Button("Change quota").ClickAsync();
+        await Dialog.GetByLabel("Value").FillAsync("much");
+        await TryAsync("This is no value of quota");
+        await Dialog.GetByLabel("Value").FillAsync("8GiB");
+        await TryAsync("2GiB → 8GiB");
+        Assert.That(fleet["east1"].Status.QuotaBytes, Is.EqualTo(2L << 30));
+
+        await ApplyAsync();
+        await Expect(Rows("Settings", "quota")).ToContainTextAsync("8GiB");
+        Assert.That(fleet["east1"].Status.QuotaBytes, Is.EqualTo(8L << 30));
+    }
+
     private static async Task WriteAsync(ILoomReplica store, CancellationToken enough)
     {
         while (!enough.IsCancellationRequested)

@@ -22,8 +22,20 @@ internal sealed class UserTests : BrowserTest
         await using Sample sample = await Sample.AddAsync(fleet["east1"]);
         await fleet.AddUsersAsync("east1");
         using Calls calls = new(fleet.Url("east1"));
-        string[] refused = ["keys", "value", "history", "queues", "jobs", "events", "grants", "change", "transfer"];
-        foreach (string call in (string[])[.. refused, "stream", "ping", "leases", "locks", "watches"])
+        string[] refused =
+        [
+            "keys",
+            "value",
+            "history",
+            "queues",
+            "jobs",
+            "events",
+            "grants",
+            "change",
+            "transfer",
+            "set",
+        ];
+        foreach (string call in (string[])[.. refused, "stream", "ping", "leases", "locks", "watches", "settings"])
         {
             Assert.That(await calls.StatusAsync(call, Secret), Is.EqualTo(HttpStatusCode.Unauthorized), call);
         }

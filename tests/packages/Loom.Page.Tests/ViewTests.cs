@@ -14,6 +14,7 @@ internal sealed class ViewTests : BrowserTest
     [
         ("", "Members in east", "east1leaderup01"),
         ("members", "Members", "east1eastleaderup"),
+        ("settings", "Settings", "quota2GiBall members"),
         ("keys?prefix=YXBwLw==", "Keys", "config{\"rate\":2}10 B2"),
         ("key?key=YXBwL2NvbmZpZw==", "Versions", "{\"rate\":1}"),
         ("jobs", "Jobs", "noweast1@east1 of"),

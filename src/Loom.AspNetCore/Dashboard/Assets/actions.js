@@ -1,4 +1,4 @@
-// A change of the members in three steps: choose, read the dry run, apply. What is applied is what was tried.
+// A change of the members or of a setting: choose, read the dry run, apply. What is applied is what was tried.
 import { h, patch, note, field, form, table, badge } from "./dom.js";
 import { call } from "./api.js";
 import { cluster } from "./cluster.js";
@@ -49,12 +49,20 @@ export function change(member) {
   open(`Change ${member.name}`, { id: member.id }, [select("Action", "kind", kinds, onchange), details]);
 }
 
-function open(title, fixed, fields) {
+export function set({ name, value, allowed }) {
+  const effect = (_, { before, after, effect }) => [
+    note("plain", h("b", `${before || "empty"} → ${after || "empty"}. `), effect),
+  ];
+  const fields = [field("Value", { name: "value", value }), h("p.muted", `Use ${allowed}.`)];
+  open(`Change ${name}`, { kind: "set", name }, fields, effect);
+}
+
+function open(title, fixed, fields, describe = plan) {
   const outcome = h("div.stack", { role: "status" });
   const risk = h("div");
   const dialog = h("dialog", { "aria-labelledby": "change" });
   const close = h("button", { type: "button", onclick: () => dialog.close() }, "Close");
-  const send = (request) => call(request.kind === "transfer" ? "transfer" : "change", request);
+  const send = (request) => call(["transfer", "set"].includes(request.kind) ? request.kind : "change", request);
   let edits = 0;
 
   async function tryOut(values) {
@@ -63,10 +71,11 @@ function open(title, fixed, fields) {
     const result = await send(request).catch((error) => error);
     if (tried !== edits) return;
     if (!(result instanceof Error))
-      return patch(
-        outcome,
-        plan(request, result, () => apply(request)),
-      );
+      return patch(outcome, [
+        h("h3", "Dry run: nothing was changed yet"),
+        describe(request, result),
+        h("button.primary", { type: "button", onclick: () => apply(request) }, "Apply"),
+      ]);
     patch(outcome, note("bad", h("b", "The cluster would refuse this. "), result.message));
     if (result.status === 428)
       patch(risk, field("To do it anyway, give a reason. It is logged.", { name: "acceptRisk" }));
@@ -100,7 +109,7 @@ function open(title, fixed, fields) {
   inputs.querySelector("input, select").focus();
 }
 
-function plan(request, { members, placement, later }, onclick) {
+function plan(request, { members, placement, later }) {
   const before = cluster.now.members;
   const roleOf = (list, id) => list.find((member) => member.id === id)?.role;
   const leads = (id) => request.kind === "transfer" && id === request.id;
@@ -116,14 +125,12 @@ function plan(request, { members, placement, later }, onclick) {
   ];
   const moved = request.kind === "update" && members.find(({ id }) => id === request.id);
   return [
-    h("h3", "Dry run: nothing was changed yet"),
     table("Members after the change", columns, [...before, ...members.filter(({ id }) => !roleOf(before, id))]),
     moved && note("plain", `The others would reach it at ${moved.peerUrls.join(", ")}.`),
     note("plain", h("b", "Then: "), placement),
     later && note("plain", h("b", "Once it has the data and votes: "), later),
     ["remove", "replace"].includes(request.kind) &&
       note("warn", "A removed member stops. Its data directory cannot be used again."),
-    h("button.primary", { type: "button", onclick }, "Apply"),
   ];
 }
 

@@ -17,7 +17,7 @@ internal static class JointConsensus
     /// </summary>
     public static Configuration? Towards(Configuration current, Configuration wanted)
     {
-        if (current.IsJoint || wanted.IsJoint || wanted.Goal != current.Goal || !CanCommit(wanted))
+        if (current.IsJoint || wanted.IsJoint || !MayHaveGoal(current, wanted) || !CanCommit(wanted))
         {
             return null;
         }
@@ -31,9 +31,14 @@ internal static class JointConsensus
         return ConfigurationLimits.Exceeded(current, next) is null ? next : null;
     }
 
-    /// <summary>The configuration itself where the voters stay, else the joint one that leads to it.</summary>
+    /// <summary>The configuration itself where the voters and the goal stay, else the joint one that leads to it.</summary>
     public static Configuration Through(Configuration current, Configuration wanted) =>
-        wanted.Voters.SequenceEqual(current.Voters) ? wanted : wanted with { OutgoingVoters = [.. current.Voters] };
+        wanted.Voters.SequenceEqual(current.Voters) && !IsOtherGoal(current, wanted)
+            ? wanted
+            : wanted with
+            {
+                OutgoingVoters = [.. current.Voters],
+            };
 
     /// <summary>
     /// The configuration that a joint one leads to: voters that leave are not among its members any more.
@@ -51,4 +56,19 @@ internal static class JointConsensus
         Array.Fill(alive, 1);
         return quorum.Reached(alive) >= 1;
     }
+
+    /// <summary>E13: the goal changes only while the voters stay. An older member does not know such a step.</summary>
+    private static bool MayHaveGoal(Configuration current, Configuration wanted) =>
+        wanted.Goal == current.Goal
+        || (current.FeatureLevel >= FeatureLevel.Settings && wanted.Voters.SequenceEqual(current.Voters));
+
+    /// <summary>
+    /// Without a joint step, one datacenter could drop the goal alone. A survivor in the other one would not know, and
+    /// a recovery from it would report that no acknowledged write is lost.
+    /// </summary>
+    private static bool IsOtherGoal(Configuration current, Configuration wanted) =>
+#if LOOM_MUTATIONS
+        !Diagnostics.Mutations.On("E13-goal-without-joint") &&
+#endif
+        wanted.Goal != current.Goal;
 }

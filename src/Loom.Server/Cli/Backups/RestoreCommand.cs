@@ -70,9 +70,21 @@ internal static class RestoreCommand
                 );
             }
 
+            NoteSettings(session, report);
             session.Note(dry ? "note: dry run, nothing was written" : Next(report));
             return ExitCode.Ok;
         });
+    }
+
+    public static void NoteSettings(CommandSession session, LoomRestoreReport report)
+    {
+        if (report.OldSettings.Count > 0)
+        {
+            string old = string.Join(", ", report.OldSettings.Select(one => $"{one.Name} '{one.Value}'"));
+            session.Note(
+                $"note: the old cluster had these settings: {old}. The new one takes its settings from the flags of its first start"
+            );
+        }
     }
 
     private static string Next(LoomRestoreReport report) =>

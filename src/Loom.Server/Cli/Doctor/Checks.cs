@@ -171,21 +171,21 @@ internal static class Checks
         "quota-reached",
         "The quota is reached",
         "The alarm NOSPACE is active, or the data has the size of the quota. Puts are refused.",
-        "Delete keys and run: etcdctl compaction REVISION. Or raise --quota-backend-bytes (LoomOptions.QuotaBytes) on every member. An alarm that a call raised needs: etcdctl alarm disarm."
+        "Delete keys and run: etcdctl compaction REVISION. Or raise the quota: loom config set quota SIZE. An alarm that a call raised needs: etcdctl alarm disarm."
     );
 
     public static readonly Check QuotaNear = Add(
         "quota-near",
         "The quota is nearly reached",
         "Keys, values and history take 80 percent of the quota or more.",
-        "Compact regularly with --auto-compaction-retention (LoomOptions.AutoCompactionPeriod), or raise --quota-backend-bytes (LoomOptions.QuotaBytes) on every member."
+        "Keep less history: loom config set history 1h. Or raise the quota: loom config set quota SIZE."
     );
 
     public static readonly Check HistoryLarge = Add(
         "history-large",
         "History is most of the data",
         "The data takes 64 MiB or more, more than half of its versions are history, and no member compacts by itself. Each version takes memory and disk on every member.",
-        "Set --auto-compaction-retention (LoomOptions.AutoCompactionPeriod) on every member, such as 1h. To drop history now, run: etcdctl compaction REVISION."
+        "Let the cluster compact by itself: loom config set history 1h. To drop history now, run: etcdctl compaction REVISION."
     );
 
     public static readonly Check MemoryLow = Add(
@@ -255,14 +255,14 @@ internal static class Checks
         "settings-differ",
         "A setting differs between members",
         "The cluster then behaves differently, depending on which member leads or takes a call.",
-        "Give the setting the same value on every member, and restart one member at a time."
+        "If loom config get lists the setting, choose one value with loom config set. Otherwise give it the same value on every member, and restart one member at a time."
     );
 
     public static readonly Check DatacenterUnknown = Add(
         "datacenter-unknown",
         "A preferred datacenter has no member",
         "The leader should stand in a datacenter that the cluster does not have. The name is probably mistyped.",
-        "Correct --preferred-datacenters (LoomOptions.PreferredDatacenters) on every member."
+        "Correct the list: loom config set preferred-datacenters NAME,NAME."
     );
 
     public static readonly Check TooFewVoters = Add(

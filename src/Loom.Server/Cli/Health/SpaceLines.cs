@@ -73,7 +73,7 @@ internal static class SpaceLines
             "NOSPACE" when !alarm.Automatic =>
                 "puts are refused. A call raised it, and it stays until: etcdctl alarm disarm",
             "NOSPACE" =>
-                "puts are refused. Delete keys, then: etcdctl compaction REVISION; or restart the members with a larger --quota-backend-bytes",
+                "puts are refused. Delete keys, then: etcdctl compaction REVISION; or raise the quota: loom config set quota SIZE",
             "CORRUPT" => "every write is refused; see what to do with: loom explain LOOM1024",
             "LOWDISK" => "its disk is nearly full; free space there",
             _ => "unknown to this version of loom",

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Loom.Raft;
+using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.Members;
 using Loom.Server.Errors;
 using Loom.Store;
@@ -114,6 +115,7 @@ internal sealed class RecoverCommand
             LoomRecovery.RecoverAsync(plan, file, options, parsed.GetValue(bump), session.CancellationToken)
         );
         RecoverText.WriteMade(session.Data, survivors, plan, made);
+        RestoreCommand.NoteSettings(session, made);
         Advise(session, made, SameFor(parsed, options));
         return ExitCode.Ok;
     }

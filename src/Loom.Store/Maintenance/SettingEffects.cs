@@ -1,0 +1,86 @@
+using Loom.Raft;
+using Loom.Raft.Options;
+using Loom.Raft.Topology;
+using Loom.Store.Model;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>Says what follows from a new value of a setting, above all what is dropped or refused.</summary>
+/// <param name="before">This member's status before the change.</param>
+/// <param name="after">The configuration with the new value.</param>
+/// <param name="own">This member's options.</param>
+internal sealed class SettingEffects(LoomStatus before, Configuration after, LoomOptions own)
+{
+    private const string Compacted = "Reads and watches of compacted revisions fail.";
+
+    private readonly LoomOptions then = SharedSetting.InForce(after, own);
+
+    public string Of(SharedSetting setting) =>
+        setting == SharedSetting.ReadLeases ? ReadLeases()
+        : setting == SharedSetting.Goal ? Goal()
+        : setting == SharedSetting.Quota ? Quota(then.EffectiveQuotaBytes)
+        : setting == SharedSetting.History ? History()
+        : setting == SharedSetting.FailoverDelay ? FailoverDelay(then.AutopilotFailoverDelay)
+        : PreferredDatacenters();
+
+    private static string FailoverDelay(TimeSpan delay) =>
+        delay == TimeSpan.Zero
+            ? "Votes do not move by themselves, and votes that have moved do not return."
+            : $"A voter that has failed for {GoDuration.Write(delay)} gives its vote to a standby. It gets the vote again after it has been well for {GoDuration.Write(10 * delay)}.";
+
+    private string ReadLeases() =>
+        then.ReadLeases
+            ? $"A member that reads takes a lease, and then serves linearizable reads without the network. Each write waits for the holders. A dead holder delays writes once, for up to {GoDuration.Write(after.ReadLeaseDuration)}. A dead leader may be replaced that much later."
+            : "All read leases end. Each linearizable read then asks the leader.";
+
+    private string Goal()
+    {
+        string where =
+            after.Goal == PlacementGoal.TwoDatacenters
+                ? "Once this change is committed, each acknowledged write lies in two datacenters, the earlier ones too."
+            : QuorumSpread.SoleDatacenter(after) is { } sole
+                ? $"A write needs any majority of the voters. So {QuorumSpread.Risk(sole)}."
+            : "A write needs any majority of the voters. With today's voters it still lies in two datacenters.";
+        RaftNodeStatus raft = before.Raft;
+        return $"{where} {FurtherLosses.Sentence(after, raft.MissingVoters, noQuorum: false, raft.CutLinks)}";
+    }
+
+    private string Quota(long quota)
+    {
+        long used = before.SizeInUseBytes;
+        string dropped =
+            $"History older than {QuotaHistory.KeptMilliseconds / 60_000} minutes is dropped for good. Younger history may go too, if jobs or leases have left much of it.";
+        string follows =
+            quota == 0 ? "Only the disks and the memory limit it."
+            : used >= quota
+                ? $"That is more than the quota. {dropped} Puts are refused until the state is below {SpaceTask.ClearBelow(quota)} bytes."
+            : used < SpaceTask.ClearBelow(quota) ? $"It may grow by {quota - used} bytes."
+            : before.Alarms.Any(alarm => alarm.Kind == AlarmKind.NoSpace)
+                ? $"That is near the quota. {dropped} Puts stay refused until the state is below {SpaceTask.ClearBelow(quota)} bytes."
+            : $"That is near the quota. {dropped} Puts are refused after {quota - used} more bytes.";
+        return $"The state has {used} bytes. {follows}";
+    }
+
+    private string History()
+    {
+        if (then.AutoCompactionPeriod > TimeSpan.Zero)
+        {
+            string period = GoDuration.Write(then.AutoCompactionPeriod);
+            return $"History older than {period} is compacted for good. After about {period}, that is all history before today's revision {before.Revision.Number}. {Compacted}";
+        }
+
+        long kept = then.AutoCompactionRevisions;
+        long first = before.Revision.Number - kept;
+        long lost = first - Math.Max(1, before.CompactRevision.Number);
+        return kept == 0
+                ? "History stays until a caller compacts it, or the state nears its quota. What is compacted does not come back."
+            : lost > 0
+                ? $"The {lost} revisions before revision {first} are compacted for good, within five minutes. {Compacted}"
+            : $"No history is dropped now. Later, all but the newest {kept} revisions are compacted for good. {Compacted}";
+    }
+
+    private string PreferredDatacenters() =>
+        then.PreferredDatacenters.Count == 0
+            ? "Leadership moves to the datacenter that two thirds of the writes come from."
+            : $"Leadership moves to the first of {string.Join(", ", then.PreferredDatacenters)} that has a voter which has been well for a minute.";
+}

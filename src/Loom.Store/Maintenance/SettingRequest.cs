@@ -1,0 +1,90 @@
+using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Raft.Options;
+using Loom.Store.Model;
+
+namespace Loom.Store.Maintenance;
+
+/// <summary>A caller's wish to change one setting (E13). The member that takes the call checks the value.</summary>
+internal sealed class SettingRequest
+{
+    private readonly SharedSetting setting;
+    private readonly LoomOptions own;
+    private readonly string asked;
+
+    /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong.</exception>
+    public SettingRequest(string name, string value, LoomOptions own)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(value);
+        this.own = own;
+        setting = SharedSetting.Named(name);
+        asked = setting.Parse(value) ?? throw Wrong($"This is no value of {name}", $"Use {setting.Values}");
+    }
+
+    /// <summary>What the leader is asked for.</summary>
+    /// <exception cref="LoomException">InvalidRequest: the value does not suit this cluster.</exception>
+    public MembershipChange ChangeOf(Configuration cluster, string? acceptRisk) =>
+        new([]) { Setting = (setting.Name, ValueIn(cluster)), AcceptRisk = acceptRisk };
+
+    /// <summary>Of a change that the cluster has accepted, or would accept.</summary>
+    public SettingChange ResultOf(LoomStatus before)
+    {
+        ClusterSetting was = setting.Describe(before.Configuration, own);
+        string value = ValueIn(before.Configuration);
+        Configuration after = before.Configuration.WithSetting(setting.Name, value)!;
+        return new SettingChange(
+            was.Value,
+            value,
+            was.IsShared && was.Value == value
+                ? "The cluster has this value already."
+                : new SettingEffects(before, after, own).Of(setting)
+        );
+    }
+
+    /// <summary>The leader's refusal, in words about this setting.</summary>
+    public MembershipException Refusal(MembershipException refused) =>
+        new(
+            refused.Refusal,
+            $"The cluster keeps {setting.Name} as it is: {refused.InnerException?.Message}.",
+            refused.InnerException
+        );
+
+    private static LoomException Wrong(string what, string fix) =>
+        new(LoomErrorCode.InvalidRequest, $"{what}. Nothing was changed. {fix}.");
+
+    private string ValueIn(Configuration cluster) =>
+        setting == SharedSetting.ReadLeases ? LeaseDuration(cluster)
+        : setting == SharedSetting.PreferredDatacenters ? KnownDatacenters(cluster)
+        : asked;
+
+    private string LeaseDuration(Configuration cluster)
+    {
+        if (asked == ClusterSettings.On)
+        {
+            bool isOn = cluster.ReadLeaseDuration > TimeSpan.Zero;
+            return GoDuration.Write(isOn ? cluster.ReadLeaseDuration : own.ElectionTimeout);
+        }
+
+        // A holder renews its lease at each heartbeat. A lost one must not end the lease.
+        TimeSpan least = RaftOptionTable.HeartbeatsInElectionTimeout * own.HeartbeatInterval;
+        return asked == ClusterSettings.Off || ClusterSettings.Duration(asked) >= least
+            ? asked
+            : throw Wrong(
+                $"A read lease of {asked} is shorter than {RaftOptionTable.HeartbeatsInElectionTimeout} heartbeats",
+                $"Use at least {GoDuration.Write(least)}"
+            );
+    }
+
+    /// <summary>A name that is mistyped would have no effect, in silence.</summary>
+    private string KnownDatacenters(Configuration cluster)
+    {
+        SortedSet<string> places = new(cluster.Members.Select(member => member.Datacenter), StringComparer.Ordinal);
+        return ClusterSettings.Names(asked).FirstOrDefault(name => !places.Contains(name)) is { } unknown
+            ? throw Wrong(
+                $"No member is in the datacenter {unknown}",
+                $"The members are in {string.Join(", ", places)}"
+            )
+            : asked;
+    }
+}
