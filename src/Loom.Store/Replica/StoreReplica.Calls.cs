@@ -193,11 +193,9 @@ internal sealed partial class StoreReplica
     {
         try
         {
-            await (
-                lease is null
-                    ? node.ReadIndexAsync(cancellationToken)
-                    : node.WaitForAsync(lease, index, cancellationToken)
-            ).ConfigureAwait(false);
+            _ = lease is null
+                ? await node.ReadIndexAsync(cancellationToken).ConfigureAwait(false)
+                : await node.WaitForAsync(lease, index, cancellationToken).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {
