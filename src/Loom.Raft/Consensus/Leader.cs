@@ -37,7 +37,7 @@ internal sealed class Leader
     {
         this.state = state;
         log = new LeaderLog(state);
-        promises = new LeaderPromises(state, rounds);
+        promises = new LeaderPromises(state, log, rounds);
         leases = new LeaderLeases(state, log, promises);
         counters = new Counters(state, leases);
         replicator = new Replicator(state, rounds, counters, promises);

@@ -6,7 +6,7 @@ namespace Loom.Store.Reads;
 
 /// <summary>
 /// The keys on which the result of a linearizable read depends. With a read lease, the read waits only for the writes
-/// under way that may change one of them (G7). The default scope is the whole state, with leases and users.
+/// under way that may change one of them (G7). The default scope is the whole state, with leases, users and members.
 /// </summary>
 internal readonly struct ReadScope
 {
@@ -40,7 +40,9 @@ internal readonly struct ReadScope
 
     /// <summary>The newest entry that a read by this lease must wait for; 0: it waits for none.</summary>
     public long IndexBy(ReadLease lease) =>
-        lease.IndexFor(this, static (entry, scope) => scope.IsWholeState || scope.Overlaps(WrittenBy(entry)));
+        !IsWholeState ? lease.IndexFor(this, static (entry, scope) => scope.Overlaps(WrittenBy(entry)))
+        : lease.Index > lease.Applied ? lease.Index
+        : 0;
 
     private static KeyRange RangeOf(RangeQuery query, long applied) =>
         query.Revision.Number > applied ? KeyRange.All : query.Range;

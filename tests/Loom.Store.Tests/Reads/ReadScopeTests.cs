@@ -82,6 +82,13 @@ public sealed class ReadScopeTests
     }
 
     [Test]
+    public void A_read_of_the_members_waits_for_an_entry_that_is_no_command()
+    {
+        ReadLease lease = new(1, long.MaxValue, 11, Applied, new PendingEntry(11, isCommand: false, default, null));
+        Assert.That((default(ReadScope).IndexBy(lease), KeyB.IndexBy(lease)), Is.EqualTo((11L, 0L)));
+    }
+
+    [Test]
     public void A_read_of_a_revision_that_is_not_applied_waits_for_each_write()
     {
         ReadLease lease = LeaseWith(Put("a"));

@@ -6,7 +6,7 @@ namespace Loom.Raft.Consensus.ReadLeases;
 /// G1 on the leader: asks the voters for their promise to elect no other leader, and knows until when a CommitQuorum has
 /// promised. It asks only while a member wants a read lease, because a promise delays the next election.
 /// </summary>
-internal sealed class LeaderPromises(CoreState state, ConfirmationRounds rounds)
+internal sealed class LeaderPromises(CoreState state, LeaderLog log, ConfirmationRounds rounds)
 {
     private const long Never = long.MinValue;
 
@@ -61,9 +61,11 @@ internal sealed class LeaderPromises(CoreState state, ConfirmationRounds rounds)
 
     /// <summary>
     /// Whether the round asks a member with this match. The member must have the configuration on its disk. By that it
-    /// knows the duration, and knows after a restart that it may have promised.
+    /// knows the duration, and knows after a restart that it may have promised. With an entry of this term, its log no
+    /// longer ends with another leader's configuration.
     /// </summary>
-    public bool Asks(long match) => quorum is not null && AreWanted && match >= state.Configurations.Index;
+    public bool Asks(long match) =>
+        quorum is not null && AreWanted && match >= Math.Max(state.Configurations.Index, log.FirstOfTerm);
 
     /// <summary>A member has promised in its response to this round. Its promise began after the round was sent.</summary>
     public void OnPromise(MemberId from, long round)
