@@ -35,7 +35,7 @@ internal static class ConfigCommands
             SettingsResponse all = await session.Client.ReadAsync(
                 (invoker, call) => new Cluster.ClusterClient(invoker).SettingsAsync(new SettingsRequest(), call)
             );
-            IReadOnlyList<SettingValue> shown = all.Settings;
+            SettingValue[] shown = [.. all.Settings];
             if (parsed.GetValue(name) is { } asked)
             {
                 shown = [Find(all, asked)];
