@@ -8,6 +8,7 @@ using Loom.Bench.KillTest;
 using Loom.Bench.Members;
 using Loom.Bench.State;
 using Loom.Bench.Streams;
+using Loom.Bench.Wan;
 
 namespace Loom.Bench;
 
@@ -126,7 +127,7 @@ internal static class Program
             ),
             Simple(
                 "wan",
-                "commit latency with round trips between datacenters",
+                "writes and linearizable reads with round trips between datacenters, with read leases and without",
                 output,
                 root,
                 new Option<string>("--rtt")

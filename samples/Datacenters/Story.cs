@@ -15,6 +15,9 @@ internal static class Story
         await using Cloud cloud = new();
         await cloud.StartAsync();
         fleet.Settings["Cloud:Url"] = cloud.Url;
+
+        // Each server then reads what any datacenter has written, without a call to the leader.
+        fleet.Settings["Loom:ReadLeases"] = "true";
         await fleet.StartAsync();
 
         await fleet.PutAsync($"{east.Url}/clusters/hadoop", new ClusterRequest(6));

@@ -66,9 +66,23 @@ upgrade() {
     fi
 }
 
+# Read leases over a WAN, on six members. All kinds of fault take six minutes: LAB_LEASES=long.
+leases() {
+    local faults=kill-leader,pause,isolate-dc,pause-leader,asym,powercut-dc,wanspike length="${LAB_SECONDS:-60}"
+    if [ "${LAB_LEASES:-}" = long ]; then
+        faults+=,partition,isolate-leader,bridge,loss,kill,kill-all,powercut,powercut-all,slowsync,failsync,diskfull,bitflip,truncate length=360
+    fi
+    target=loom-standbys
+    LOOM_READ_LEASES=true run "leases-$1" 0 --seconds "$length" --wan 20,40,80 --workers 18 --faults "$faults" --model rev --seed "$1"
+    if [ "${LAB_LEASES:-}" = long ]; then
+        target=loom
+        LOOM_READ_LEASES=true run "leases-members-$1" 0 --seconds 90 --wan 20,40,80 --faults grow,shrink,move,kill,partition --model rev --seed "$1"
+    fi
+}
+
 mkdir -p results
 for seed in ${LAB_SEEDS:-1}; do
-    for suite in ${LAB_SUITES:-mixed members upgrade power datacenters disks damage cuts}; do
+    for suite in ${LAB_SUITES:-mixed members upgrade power datacenters disks damage leases cuts}; do
         target=loom
         case "$suite" in
             mixed) faults=kill,kill-leader,pause,pause-leader,partition ;;
@@ -78,8 +92,9 @@ for seed in ${LAB_SEEDS:-1}; do
             datacenters) target=loom-standbys faults=powercut,powercut-dc,powercut-all ;;
             disks) faults=slowsync,failsync,diskfull ;;
             damage) faults=bitflip,truncate,bitflip-tail,zero-tail ;;
+            leases) leases "$seed"; continue ;;
             cuts) cuts "$seed"; continue ;;
-            *) echo "lab FAIL: no suite $suite (mixed members upgrade power datacenters disks damage cuts)"; exit 1 ;;
+            *) echo "lab FAIL: no suite $suite (mixed members upgrade power datacenters disks damage leases cuts)"; exit 1 ;;
         esac
         run "$suite-$seed" 0 --seconds "$seconds" --faults "$faults" --model rev --seed "$seed"
     done

@@ -5,6 +5,9 @@ internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
 {
     public override string Name => "etcd 3.4 gRPC";
 
+    /// <summary>The relays through which the members reach each other; null: they are connected directly.</summary>
+    public Wan.EtcdLinks? Links { get; init; }
+
     protected override (string File, IEnumerable<string> Arguments) Command(
         int index,
         int[] clientPorts,
@@ -12,7 +15,9 @@ internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
         string directory
     )
     {
-        string cluster = string.Join(',', peerPorts.Select((p, i) => $"n{i + 1}=http://127.0.0.1:{p}"));
+        Links?.Forward(index, peerPorts[index]);
+        int[] advertised = Links?.Ports ?? peerPorts;
+        string cluster = string.Join(',', advertised.Select((p, i) => $"n{i + 1}=http://127.0.0.1:{p}"));
         return (
             "etcd",
             [
@@ -27,7 +32,7 @@ internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
                 "--listen-peer-urls",
                 $"http://127.0.0.1:{peerPorts[index]}",
                 "--initial-advertise-peer-urls",
-                $"http://127.0.0.1:{peerPorts[index]}",
+                $"http://127.0.0.1:{advertised[index]}",
                 "--initial-cluster",
                 cluster,
                 "--quota-backend-bytes",

@@ -61,18 +61,12 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
         ];
         if (wan is not null)
         {
-            // wan[i] joins datacenters i and i+1; the last joins the first and the third.
-            int[,] rtt =
-            {
-                { 0, wan[0], wan[2] },
-                { wan[0], 0, wan[1] },
-                { wan[2], wan[1], 0 },
-            };
+            Wan.Links links = new(wan);
             arguments.Add("--test-peer-delay");
             arguments.Add(
                 string.Join(
                     ',',
-                    Enumerable.Range(0, 3).Where(i => i != index).Select(i => $"{Datacenters[i]}={rtt[index, i]}")
+                    Enumerable.Range(0, 3).Where(i => i != index).Select(i => $"{Datacenters[i]}={links.Between(index, i)}")
                 )
             );
         }

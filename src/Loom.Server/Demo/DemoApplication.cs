@@ -28,7 +28,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
 
     public Task RunAsync(CancellationToken token)
     {
-        List<Task> loops = [balancer.RunAsync(token)];
+        List<Task> loops = [balancer.RunAsync(token), LoopAsync(new Random(seed + 200), (_, stop) => ReadNewestAsync(stop), 3, token)];
         loops.AddRange(
             Enumerable.Range(0, Writers).Select(i => LoopAsync(new Random(seed + i), WriteAsync, 12, token))
         );
@@ -135,6 +135,20 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
                 cancellationToken: token
             );
             ledger.CountRead();
+        }
+    }
+
+    /// <summary>Users everywhere see the same state: what any datacenter has just written is read here.</summary>
+    private async Task ReadNewestAsync(CancellationToken token)
+    {
+        if (ledger.Newest is { } write)
+        {
+            RangeResponse read = await balancer.Clients.Kv.RangeAsync(
+                new RangeRequest { Key = Bytes(write.Key), KeysOnly = true },
+                deadline: Deadline(),
+                cancellationToken: token
+            );
+            ledger.CheckRead(write, read.Kvs.FirstOrDefault()?.ModRevision ?? 0);
         }
     }
 

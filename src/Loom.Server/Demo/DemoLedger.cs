@@ -16,10 +16,13 @@ internal sealed class DemoLedger
 {
     private readonly Lock gate = new();
     private readonly List<AcknowledgedWrite> writes = [];
+    private AcknowledgedWrite? newest;
     private long lastAcknowledged;
     private double longestPause;
     private long unknown;
     private long localReads;
+    private long checkedReads;
+    private long staleReads;
 
     /// <summary>Acknowledged transactions: one per response, however many keys it wrote.</summary>
     public long Acknowledged { get; private set; }
@@ -27,6 +30,21 @@ internal sealed class DemoLedger
     public long Unknown => Interlocked.Read(ref unknown);
 
     public long LocalReads => Interlocked.Read(ref localReads);
+
+    /// <summary>Linearizable reads of a key that had just been written, and those that missed the write.</summary>
+    public (long Checked, long Stale) LinearizableReads => (Interlocked.Read(ref checkedReads), Interlocked.Read(ref staleReads));
+
+    /// <summary>The first key of the last transaction that was acknowledged in any datacenter. No job deletes such a key.</summary>
+    public AcknowledgedWrite? Newest
+    {
+        get
+        {
+            lock (gate)
+            {
+                return newest;
+            }
+        }
+    }
 
     public double LongestPauseMilliseconds
     {
@@ -46,6 +64,7 @@ internal sealed class DemoLedger
             NotePause();
             Acknowledged++;
             writes.AddRange(batch);
+            newest = batch[0];
         }
     }
 
@@ -53,6 +72,13 @@ internal sealed class DemoLedger
     public void CountUnknown() => Interlocked.Increment(ref unknown);
 
     public void CountRead() => Interlocked.Increment(ref localReads);
+
+    /// <summary>A linearizable read began after this write was acknowledged, and found its key at this revision.</summary>
+    public void CheckRead(AcknowledgedWrite write, long found)
+    {
+        Interlocked.Increment(ref checkedReads);
+        Interlocked.Add(ref staleReads, found < write.Revision ? 1 : 0);
+    }
 
     /// <summary>
     /// Traffic stands still on purpose (start, pause key): the time until the next response is not a pause of the

@@ -5,7 +5,7 @@ using Loom.Store;
 namespace Loom.Server.Demo;
 
 /// <summary>
-/// The demo's timeline: all up, traffic in every datacenter; one node freezes with its worker; after a third of the time
+/// The demo's timeline: all up, read leases are turned on, traffic in every datacenter; one node freezes with its worker; after a third of the time
 /// the leader's datacenter is killed; after two thirds it comes back. At the end traffic stops, every datacenter is
 /// revived, all jobs must end, and the audit holds the replicas to what was acknowledged.
 /// </summary>
@@ -39,6 +39,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             view.Event($"for more time to watch, run: loom demo --seconds {LeisurelySeconds}");
         }
 
+        phase = "timing reads";
+        IReadOnlyList<ReadTime> readTimes = await new DemoReadTimes(cluster, view).RunAsync(options.Wan.Count > 0, token);
         clock.Start();
         foreach (string datacenter in DemoCluster.Datacenters)
         {
@@ -68,7 +70,9 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             ledger.LongestPauseMilliseconds,
             killed,
             audit,
-            jobs
+            jobs,
+            readTimes,
+            ledger.LinearizableReads
         );
     }
 
@@ -263,6 +267,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 /// <param name="Killed">The datacenter that the script killed; null: it was quit before.</param>
 /// <param name="Audit">What the audit found.</param>
 /// <param name="Jobs">What became of the jobs.</param>
+/// <param name="ReadTimes">The time of a linearizable read in each datacenter.</param>
+/// <param name="LinearizableReads">Reads that were checked against an acknowledged write, and those that missed it.</param>
 internal sealed record DemoResult(
     long Acknowledged,
     long Unknown,
@@ -270,8 +276,10 @@ internal sealed record DemoResult(
     double LongestPauseMilliseconds,
     string? Killed,
     AuditResult Audit,
-    JobAuditResult Jobs
+    JobAuditResult Jobs,
+    IReadOnlyList<ReadTime> ReadTimes,
+    (long Checked, long Stale) LinearizableReads
 )
 {
-    public bool Passed => Audit.Passed && Jobs.Passed && Acknowledged > 0;
+    public bool Passed => Audit.Passed && Jobs.Passed && Acknowledged > 0 && LinearizableReads is { Checked: > 0, Stale: 0 };
 }

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Loom.Bench.Cluster;
 
-namespace Loom.Bench.Cluster;
+namespace Loom.Bench.Wan;
 
 /// <summary>
 /// Latency of puts over held frames (<c>serve --test-peer-delay</c>), for clients in the leader's datacenter and in the
@@ -19,17 +20,19 @@ internal static class WanRun
         CancellationToken token
     )
     {
+        await WritesAsync(wan, root, output, commandLine, token);
+        await WanReadsRun.RunAsync(new Links(wan), root, output + "-reads", commandLine, token);
+        return 0;
+    }
+
+    private static async Task WritesAsync(int[] wan, string root, string output, string commandLine, CancellationToken token)
+    {
         await using LoomNodePeer peer = new(root, wan);
         await peer.StartAsync(token);
         int leader = await peer.LeaderAsync();
-        int[,] rtt =
-        {
-            { 0, wan[0], wan[2] },
-            { wan[0], 0, wan[1] },
-            { wan[2], wan[1], 0 },
-        };
-        int nearest = Enumerable.Range(0, 3).Where(i => i != leader).MinBy(i => rtt[leader, i]);
-        int trip = rtt[leader, nearest];
+        Links links = new(wan);
+        int nearest = Enumerable.Range(0, 3).Where(i => i != leader).MinBy(i => links.Between(leader, i));
+        int trip = links.Between(leader, nearest);
         StringBuilder text = new();
         text.AppendLine(CultureInfo.InvariantCulture, $"`{commandLine}`")
             .AppendLine()
@@ -45,7 +48,7 @@ internal static class WanRun
         [
             ("the leader", leader, trip),
             ("the nearest follower", nearest, trip),
-            ("the farthest follower", farthest, rtt[leader, farthest]),
+            ("the farthest follower", farthest, links.Between(leader, farthest)),
         ];
         foreach ((string entrance, int member, int roundTrip) in entrances)
         {
@@ -72,6 +75,5 @@ internal static class WanRun
         Directory.CreateDirectory(Path.GetDirectoryName(output) ?? ".");
         await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
         Console.WriteLine(text.ToString());
-        return 0;
     }
 }

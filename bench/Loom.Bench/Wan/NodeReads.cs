@@ -1,0 +1,76 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Bench.Cluster;
+using Loom.Bench.Members;
+
+namespace Loom.Bench.Wan;
+
+/// <summary>What is measured on processes: etcd's Range in the farthest datacenter, and the pause of writes after a fault.</summary>
+internal static class NodeReads
+{
+    /// <summary>The median time of a linearizable Range of one client, in ms.</summary>
+    public static async Task<double> RangeAsync(EtcdApiPeer peer, Links links, CancellationToken token)
+    {
+        await peer.StartAsync(token);
+        await peer.LoadKeysAsync(1000, 256, token);
+        await MoveLeaderAsync(peer, token);
+        peer.Entrances = [links.Farthest];
+        return (await peer.RunAsync(new LoadSpec("get", 1, 4, 1.5, 256, 1000), token)).P50Milliseconds;
+    }
+
+    /// <summary>All members have readers, and the nearest follower has a writer. Returns the two longest pauses, in ms.</summary>
+    public static async Task<(double First, double Later)> PauseAsync(LoomNodePeer peer, Links links, int victim, bool freezes, CancellationToken token)
+    {
+        await peer.StartAsync(token);
+        await MoveLeaderAsync(peer, token);
+        using CancellationTokenSource stop = new();
+        Task reading = Task.WhenAll(peer.Endpoints.Select(endpoint => ReadAsync(endpoint, stop.Token)));
+        await using SteadyWriter writer = new(peer.Endpoints[links.Nearest]);
+        await Task.Delay(2000, token);
+        _ = writer.Take();
+        if (freezes)
+        {
+            peer.Nodes[victim].Freeze(true);
+        }
+        else
+        {
+            peer.Nodes[victim].Kill();
+        }
+
+        await Task.Delay(3500, token);
+        double first = writer.Take().GapMilliseconds;
+        await Task.Delay(2000, token);
+        double later = writer.Take().GapMilliseconds;
+        await stop.CancelAsync();
+        await reading;
+        return (first, later);
+    }
+
+    private static async Task ReadAsync(string endpoint, CancellationToken stop)
+    {
+        using GrpcChannel channel = EtcdApiPeer.Open(endpoint);
+        KV.KVClient client = new(channel);
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                _ = await client.RangeAsync(new RangeRequest { Key = EtcdApiPeer.Key(0) }, cancellationToken: stop);
+            }
+            catch (RpcException)
+            {
+                // The member is the victim, or has no leader yet.
+            }
+
+            await Task.Delay(50, CancellationToken.None);
+        }
+    }
+
+    private static async Task MoveLeaderAsync(EtcdApiPeer peer, CancellationToken token)
+    {
+        using GrpcChannel leader = EtcdApiPeer.Open(peer.Endpoints[await peer.LeaderAsync()]);
+        using GrpcChannel target = EtcdApiPeer.Open(peer.Endpoints[Links.Leader]);
+        StatusResponse status = await new Maintenance.MaintenanceClient(target).StatusAsync(new StatusRequest(), cancellationToken: token);
+        _ = await new Maintenance.MaintenanceClient(leader).MoveLeaderAsync(new MoveLeaderRequest { TargetID = status.Header.MemberId }, cancellationToken: token);
+    }
+}

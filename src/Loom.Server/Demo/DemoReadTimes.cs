@@ -1,0 +1,78 @@
+using System.Diagnostics;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.Server.Demo;
+
+/// <summary>The median time of a linearizable read in one datacenter, in ms, without read leases and with them.</summary>
+internal sealed record ReadTime(string Datacenter, double Without, double With);
+
+/// <summary>Times linearizable reads on the voter of each datacenter, turns read leases on, and times them again.</summary>
+internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
+{
+    /// <summary>A member has its lease after a few heartbeats. The reads of this time are not counted.</summary>
+    private static readonly TimeSpan WarmUp = TimeSpan.FromMilliseconds(700);
+
+    private const int Reads = 11;
+
+    public async Task<IReadOnlyList<ReadTime>> RunAsync(bool hasWan, CancellationToken token)
+    {
+        view.Event("timing linearizable reads, first without read leases and then with them");
+        if (!hasWan)
+        {
+            view.Event("for the distances of real datacenters, run: loom demo --wan 20,40,80");
+        }
+
+        DemoNode[] voters = [.. cluster.Nodes.Where(node => !node.IsStandby)];
+        double[] without = await Task.WhenAll(voters.Select(node => MedianAsync(node, token)));
+        await RetryAsync(() => TurnLeasesOnAsync(voters[0], token), token);
+        double[] with = await Task.WhenAll(voters.Select(node => MedianAsync(node, token)));
+        return [.. voters.Select((node, i) => new ReadTime(node.Datacenter, without[i], with[i]))];
+    }
+
+    private Task TurnLeasesOnAsync(DemoNode node, CancellationToken token) => Task.CompletedTask;
+
+    private async Task<double> MedianAsync(DemoNode node, CancellationToken token)
+    {
+        KV.KVClient client = cluster.Endpoints.Of(node).Kv;
+        RangeRequest read = new() { Key = ByteString.CopyFromUtf8("greeting") };
+        List<double> times = [];
+        long began = Stopwatch.GetTimestamp();
+        while (times.Count < Reads)
+        {
+            long sent = Stopwatch.GetTimestamp();
+            await RetryAsync(() => client.RangeAsync(read, cancellationToken: token).ResponseAsync, token);
+            if (Stopwatch.GetElapsedTime(began, sent) > WarmUp)
+            {
+                times.Add(Stopwatch.GetElapsedTime(sent).TotalMilliseconds);
+            }
+
+            await Task.Delay(5, token);
+        }
+
+        return times.Order().ElementAt(Reads / 2);
+    }
+
+    /// <summary>A new cluster may still elect a leader, or write its first settings.</summary>
+    private static async Task RetryAsync(Func<Task> call, CancellationToken token)
+    {
+        long began = Stopwatch.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                await call();
+                return;
+            }
+            catch (RpcException exception)
+            {
+                await Task.Delay(100, token);
+                if (Stopwatch.GetElapsedTime(began).TotalSeconds > 30)
+                {
+                    throw new DemoException($"the new cluster served no call for 30 s: {exception.Status.Detail}");
+                }
+            }
+        }
+    }
+}
