@@ -35,7 +35,10 @@ internal sealed class DemoTests
             await story
         );
         Assert.That((Count("stale_reads"), Count("linearizable_reads") > 100), Is.EqualTo((0L, true)), await story);
-        Assert.That(summary.RootElement.GetProperty("read_ms").EnumerateObject().Select(time => time.Name), Is.EqualTo(["east", "west", "south"]));
+        Assert.That(
+            summary.RootElement.GetProperty("read_ms").EnumerateObject().Select(time => time.Name),
+            Is.EqualTo(["east", "west", "south"])
+        );
         Assert.That(Count("jobs_taken_over"), Is.Positive, await story);
 
         // The page must outlive the datacenter.

@@ -66,7 +66,10 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
             arguments.Add(
                 string.Join(
                     ',',
-                    Enumerable.Range(0, 3).Where(i => i != index).Select(i => $"{Datacenters[i]}={links.Between(index, i)}")
+                    Enumerable
+                        .Range(0, 3)
+                        .Where(i => i != index)
+                        .Select(i => $"{Datacenters[i]}={links.Between(index, i)}")
                 )
             );
         }

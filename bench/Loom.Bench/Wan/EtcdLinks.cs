@@ -43,7 +43,9 @@ internal sealed class EtcdLinks(Links links) : IDisposable
         caller.NoDelay = true;
         byte[] first = new byte[4096];
         string request = Encoding.ASCII.GetString(first, 0, await caller.ReceiveAsync(first, SocketFlags.Peek));
-        int from = Array.FindIndex(Ports, peer => request.Contains($"X-Peerurls: http://127.0.0.1:{peer}", StringComparison.OrdinalIgnoreCase));
+        int from = Array.FindIndex(Ports, peer =>
+            request.Contains($"X-Peerurls: http://127.0.0.1:{peer}", StringComparison.OrdinalIgnoreCase)
+        );
         TimeSpan delay = TimeSpan.FromMilliseconds(from < 0 ? 0 : links.Between(from, member) / 2.0);
         await callee.ConnectAsync(IPAddress.Loopback, port);
         _ = await Task.WhenAny(CopyAsync(caller, callee, delay), CopyAsync(callee, caller, delay));
@@ -52,7 +54,12 @@ internal sealed class EtcdLinks(Links links) : IDisposable
     private static async Task CopyAsync(Socket from, Socket to, TimeSpan delay)
     {
         Channel<(long At, byte[] Bytes)> held = Channel.CreateBounded<(long, byte[])>(4096);
-        Task sending = Task.Factory.StartNew(() => Send(held.Reader, to, delay), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Task sending = Task.Factory.StartNew(
+            () => Send(held.Reader, to, delay),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         try
         {
             byte[] buffer = new byte[64 << 10];

@@ -11,7 +11,10 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
     private const int Keys = 100_000;
 
     private static readonly byte[] Value = new byte[256];
-    private static readonly ReadOnlyMemory<byte>[] AllKeys = [.. Enumerable.Range(0, Keys).Select(i => EtcdApiPeer.Key(i).Memory)];
+    private static readonly ReadOnlyMemory<byte>[] AllKeys =
+    [
+        .. Enumerable.Range(0, Keys).Select(i => EtcdApiPeer.Key(i).Memory),
+    ];
 
     /// <summary>Zipf 0.99: the sum of the weights of all keys up to each one.</summary>
     private static readonly double[] Zipf = Sums();
@@ -23,23 +26,39 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         int[] ports = Ports.Free(3);
         InitialMember[] members =
         [
-            .. ports.Select((port, i) => new InitialMember($"n{i}", LoomNodePeer.DatacenterOf(i), MemberRole.Voter, [$"http://127.0.0.1:{port}"])),
+            .. ports.Select(
+                (port, i) =>
+                    new InitialMember(
+                        $"n{i}",
+                        LoomNodePeer.DatacenterOf(i),
+                        MemberRole.Voter,
+                        [$"http://127.0.0.1:{port}"]
+                    )
+            ),
         ];
         LoomStore[] stores = await Task.WhenAll(
-            members.Select((member, i) =>
-                LoomStore.OpenAsync(
-                    new LoomOptions
-                    {
-                        Name = member.Name,
-                        Datacenter = member.Datacenter,
-                        DataDirectory = Path.Combine(root, member.Name),
-                        InitialCluster = members,
-                        ReadLeases = leases,
-                        PreferredDatacenters = [LoomNodePeer.DatacenterOf(Links.Leader)],
-                        TestPeerDelays = Enumerable.Range(0, 3).Where(other => other != i).ToDictionary(LoomNodePeer.DatacenterOf, other => TimeSpan.FromMilliseconds(links.Between(i, other) / 2.0)),
-                    },
-                    token
-                ).AsTask()
+            members.Select(
+                (member, i) =>
+                    LoomStore
+                        .OpenAsync(
+                            new LoomOptions
+                            {
+                                Name = member.Name,
+                                Datacenter = member.Datacenter,
+                                DataDirectory = Path.Combine(root, member.Name),
+                                InitialCluster = members,
+                                ReadLeases = leases,
+                                PreferredDatacenters = [LoomNodePeer.DatacenterOf(Links.Leader)],
+                                TestPeerDelays = Enumerable
+                                    .Range(0, 3)
+                                    .Where(other => other != i)
+                                    .ToDictionary(LoomNodePeer.DatacenterOf, other =>
+                                        TimeSpan.FromMilliseconds(links.Between(i, other) / 2.0)
+                                    ),
+                            },
+                            token
+                        )
+                        .AsTask()
             )
         );
         LibraryReads cluster = new(stores, links);
@@ -48,7 +67,8 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
     }
 
     /// <summary>Each member reads for a while. So it holds a lease where there are leases, and the code is compiled.</summary>
-    public Task WarmAsync() => Task.WhenAll(stores.Select(store => Samples.AtRateAsync(2000, 1.5, i => store.GetAsync(AllKeys[i % Keys]))));
+    public Task WarmAsync() =>
+        Task.WhenAll(stores.Select(store => Samples.AtRateAsync(2000, 1.5, i => store.GetAsync(AllKeys[i % Keys]))));
 
     /// <summary>The mean time of a local get and of a linearizable one in the farthest datacenter, without writes, in µs.</summary>
     public async Task<(double Local, double Linearizable, double Waited)> QuietAsync()
@@ -66,7 +86,9 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
     /// <summary>Gets in the farthest datacenter, beside 1,000 puts a second at the leader to other keys.</summary>
     public async Task<Samples> BesideWritesAsync()
     {
-        Task<Samples> writes = Samples.AtRateAsync(1000, 6, i => stores[Links.Leader].PutAsync(AllKeys[i % 1000], Value));
+        Task<Samples> writes = Samples.AtRateAsync(1000, 6, i =>
+            stores[Links.Leader].PutAsync(AllKeys[i % 1000], Value)
+        );
         await Task.Delay(500);
         Samples reads = await Samples.AtRateAsync(2000, 5, _ => Far.GetAsync(AllKeys[Random.Shared.Next(1000, Keys)]));
         _ = await writes;
@@ -81,13 +103,18 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         {
             int rank = Array.BinarySearch(Zipf, Random.Shared.NextDouble() * Zipf[^1]);
             (LoomStore store, ReadOnlyMemory<byte> key) = (stores[i % 3], AllKeys[rank < 0 ? ~rank : rank]);
-            await (Random.Shared.Next(100) < 5 ? store.PutAsync(key, Value).AsTask() : reads.TimeAsync(() => store.GetAsync(key)));
+            await (
+                Random.Shared.Next(100) < 5
+                    ? store.PutAsync(key, Value).AsTask()
+                    : reads.TimeAsync(() => store.GetAsync(key))
+            );
             return i;
         });
         return reads;
     }
 
-    public Task<Samples> WritesAsync(int member) => Samples.AtRateAsync(50, 2, i => stores[member].PutAsync(AllKeys[i], Value));
+    public Task<Samples> WritesAsync(int member) =>
+        Samples.AtRateAsync(50, 2, i => stores[member].PutAsync(AllKeys[i], Value));
 
     public void RequireLeader()
     {
@@ -112,7 +139,9 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         await Parallel.ForEachAsync(
             AllKeys.Chunk(100),
             new ParallelOptions { MaxDegreeOfParallelism = 32, CancellationToken = token },
-            async (keys, stop) => await stores[0].TransactAsync(new Transaction([], [.. keys.Select(key => new PutOperation(key, Value))], []), stop)
+            async (keys, stop) =>
+                await stores[0]
+                    .TransactAsync(new Transaction([], [.. keys.Select(key => new PutOperation(key, Value))], []), stop)
         );
         LoomStore leader = stores.Single(store => store.Status.Raft.Role == NodeRole.Leader);
         await leader.Cluster.TransferLeadershipAsync(stores[Links.Leader].Status.Raft.MemberId, token);

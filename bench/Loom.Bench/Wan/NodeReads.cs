@@ -20,7 +20,13 @@ internal static class NodeReads
     }
 
     /// <summary>All members have readers, and the nearest follower has a writer. Returns the two longest pauses, in ms.</summary>
-    public static async Task<(double First, double Later)> PauseAsync(LoomNodePeer peer, Links links, int victim, bool freezes, CancellationToken token)
+    public static async Task<(double First, double Later)> PauseAsync(
+        LoomNodePeer peer,
+        Links links,
+        int victim,
+        bool freezes,
+        CancellationToken token
+    )
     {
         await peer.StartAsync(token);
         await MoveLeaderAsync(peer, token);
@@ -70,7 +76,13 @@ internal static class NodeReads
     {
         using GrpcChannel leader = EtcdApiPeer.Open(peer.Endpoints[await peer.LeaderAsync()]);
         using GrpcChannel target = EtcdApiPeer.Open(peer.Endpoints[Links.Leader]);
-        StatusResponse status = await new Maintenance.MaintenanceClient(target).StatusAsync(new StatusRequest(), cancellationToken: token);
-        _ = await new Maintenance.MaintenanceClient(leader).MoveLeaderAsync(new MoveLeaderRequest { TargetID = status.Header.MemberId }, cancellationToken: token);
+        StatusResponse status = await new Maintenance.MaintenanceClient(target).StatusAsync(
+            new StatusRequest(),
+            cancellationToken: token
+        );
+        _ = await new Maintenance.MaintenanceClient(leader).MoveLeaderAsync(
+            new MoveLeaderRequest { TargetID = status.Header.MemberId },
+            cancellationToken: token
+        );
     }
 }

@@ -9,7 +9,13 @@ internal static class WanReadsRun
 {
     private static readonly string[] WithLeases = ["--read-leases"];
 
-    public static async Task RunAsync(Links links, string root, string output, string commandLine, CancellationToken token)
+    public static async Task RunAsync(
+        Links links,
+        string root,
+        string output,
+        string commandLine,
+        CancellationToken token
+    )
     {
         StringBuilder text = new();
         void Add(FormattableString line)
@@ -19,19 +25,31 @@ internal static class WanReadsRun
         }
 
         Add($"`{commandLine}`\n");
-        Add($"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Three voters with 256 B values. The leader is {links.Between(Links.Leader, links.Nearest)} ms from the nearest follower, and {links.Between(Links.Leader, links.Farthest)} ms from the farthest. One trial each.\n");
+        Add(
+            $"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Three voters with 256 B values. The leader is {links.Between(Links.Leader, links.Nearest)} ms from the nearest follower, and {links.Between(Links.Leader, links.Farthest)} ms from the farthest. One trial each.\n"
+        );
         Add($"| in the library | without leases | with leases | ratio |\n|---|---|---|---|");
         await LibraryAsync(links, root, Add, token);
 
-        Add($"\n| etcd's Range in the farthest datacenter, one client | p50 ms | times as fast as etcd |\n|---|---|---|");
+        Add(
+            $"\n| etcd's Range in the farthest datacenter, one client | p50 ms | times as fast as etcd |\n|---|---|---|"
+        );
         await RangesAsync(links, root, Add, token);
 
-        Add($"\n| fault, with leases on all members | longest pause of writes, ms | longest pause in 2 s from 3.5 s after it, ms |\n|---|---|---|");
-        foreach ((string who, int victim) in ((string, int)[])[("a holder", links.Farthest), ("the leader", Links.Leader)])
+        Add(
+            $"\n| fault, with leases on all members | longest pause of writes, ms | longest pause in 2 s from 3.5 s after it, ms |\n|---|---|---|"
+        );
+        foreach (
+            (string who, int victim) in ((string, int)[])[("a holder", links.Farthest), ("the leader", Links.Leader)]
+        )
         {
             foreach (bool freezes in (bool[])[false, true])
             {
-                await using LoomNodePeer peer = new(Path.Combine(root, $"pause-{victim}-{freezes}"), links.Milliseconds, WithLeases);
+                await using LoomNodePeer peer = new(
+                    Path.Combine(root, $"pause-{victim}-{freezes}"),
+                    links.Milliseconds,
+                    WithLeases
+                );
                 (double first, double later) = await NodeReads.PauseAsync(peer, links, victim, freezes, token);
                 Add($"| {who} is {(freezes ? "frozen" : "killed")} | {first:0} | {later:0} |");
             }
@@ -40,10 +58,25 @@ internal static class WanReadsRun
         await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
     }
 
-    private static async Task LibraryAsync(Links links, string root, Action<FormattableString> add, CancellationToken token)
+    private static async Task LibraryAsync(
+        Links links,
+        string root,
+        Action<FormattableString> add,
+        CancellationToken token
+    )
     {
-        await using LibraryReads off = await LibraryReads.OpenAsync(Path.Combine(root, "off"), links, leases: false, token);
-        await using LibraryReads on = await LibraryReads.OpenAsync(Path.Combine(root, "on"), links, leases: true, token);
+        await using LibraryReads off = await LibraryReads.OpenAsync(
+            Path.Combine(root, "off"),
+            links,
+            leases: false,
+            token
+        );
+        await using LibraryReads on = await LibraryReads.OpenAsync(
+            Path.Combine(root, "on"),
+            links,
+            leases: true,
+            token
+        );
         async Task<(T Off, T On)> BothAsync<T>(Func<LibraryReads, Task<T>> measure)
         {
             T without = await measure(off);
@@ -54,9 +87,13 @@ internal static class WanReadsRun
             return (without, with);
         }
 
-        void Row(string what, double without, double with) => add($"| {what} | {without:N1} | {with:N1} | {with / without:0.#####} |");
+        void Row(string what, double without, double with) =>
+            add($"| {what} | {without:N1} | {with:N1} | {with / without:0.#####} |");
 
-        ((double Local, double Linearizable, double Waited) slow, (double Local, double Linearizable, double Waited) fast) = await BothAsync(cluster => cluster.QuietAsync());
+        (
+            (double Local, double Linearizable, double Waited) slow,
+            (double Local, double Linearizable, double Waited) fast
+        ) = await BothAsync(cluster => cluster.QuietAsync());
         Row("get in the farthest datacenter, no writes: mean µs", slow.Linearizable, fast.Linearizable);
         add($"| the same, as a multiple of a local `Get` | | {fast.Linearizable / fast.Local:0.00} | |");
         add($"| the same, share of gets that waited | {slow.Waited:P2} | {fast.Waited:P2} | |");
@@ -69,21 +106,36 @@ internal static class WanReadsRun
             Row($"YCSB B in all datacenters, {rate} calls a second: mean µs of a read", without.Mean, with.Mean);
         }
 
-        foreach ((string where, int member) in ((string, int)[])[("the leader", Links.Leader), ("the nearest follower", links.Nearest), ("the farthest follower", links.Farthest)])
+        foreach (
+            (string where, int member) in ((string, int)[])
+                [
+                    ("the leader", Links.Leader),
+                    ("the nearest follower", links.Nearest),
+                    ("the farthest follower", links.Farthest),
+                ]
+        )
         {
             (without, with) = await BothAsync(cluster => cluster.WritesAsync(member));
             Row($"put at {where}: p50 ms", without.Quantile(0.5) / 1000, with.Quantile(0.5) / 1000);
         }
     }
 
-    private static async Task RangesAsync(Links links, string root, Action<FormattableString> add, CancellationToken token)
+    private static async Task RangesAsync(
+        Links links,
+        string root,
+        Action<FormattableString> add,
+        CancellationToken token
+    )
     {
         using EtcdLinks relays = new(links);
         EtcdApiPeer[] peers =
         [
             new EtcdPeer(Path.Combine(root, "etcd")) { Links = relays },
             new LoomNodePeer(Path.Combine(root, "node-off"), links.Milliseconds) { Title = "Loom without leases" },
-            new LoomNodePeer(Path.Combine(root, "node-on"), links.Milliseconds, WithLeases) { Title = "Loom with leases" },
+            new LoomNodePeer(Path.Combine(root, "node-on"), links.Milliseconds, WithLeases)
+            {
+                Title = "Loom with leases",
+            },
         ];
         double? etcd = null;
         foreach (EtcdApiPeer peer in peers)

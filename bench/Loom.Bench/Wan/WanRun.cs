@@ -25,7 +25,13 @@ internal static class WanRun
         return 0;
     }
 
-    private static async Task WritesAsync(int[] wan, string root, string output, string commandLine, CancellationToken token)
+    private static async Task WritesAsync(
+        int[] wan,
+        string root,
+        string output,
+        string commandLine,
+        CancellationToken token
+    )
     {
         await using LoomNodePeer peer = new(root, wan);
         await peer.StartAsync(token);

@@ -28,7 +28,11 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
 
     public Task RunAsync(CancellationToken token)
     {
-        List<Task> loops = [balancer.RunAsync(token), LoopAsync(new Random(seed + 200), (_, stop) => ReadNewestAsync(stop), 3, token)];
+        List<Task> loops =
+        [
+            balancer.RunAsync(token),
+            LoopAsync(new Random(seed + 200), (_, stop) => ReadNewestAsync(stop), 3, token),
+        ];
         loops.AddRange(
             Enumerable.Range(0, Writers).Select(i => LoopAsync(new Random(seed + i), WriteAsync, 12, token))
         );

@@ -32,7 +32,8 @@ internal sealed class DemoLedger
     public long LocalReads => Interlocked.Read(ref localReads);
 
     /// <summary>Linearizable reads of a key that had just been written, and those that missed the write.</summary>
-    public (long Checked, long Stale) LinearizableReads => (Interlocked.Read(ref checkedReads), Interlocked.Read(ref staleReads));
+    public (long Checked, long Stale) LinearizableReads =>
+        (Interlocked.Read(ref checkedReads), Interlocked.Read(ref staleReads));
 
     /// <summary>The first key of the last transaction that was acknowledged in any datacenter. No job deletes such a key.</summary>
     public AcknowledgedWrite? Newest

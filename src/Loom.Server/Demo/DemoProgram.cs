@@ -93,10 +93,14 @@ internal static class DemoProgram
         (AuditResult audit, JobAuditResult jobs) = (result.Audit, result.Jobs);
         foreach (ReadTime time in result.ReadTimes)
         {
-            narration.WriteLine($"a linearizable read in {time.Datacenter}: {time.Without:0.00} ms without leases, {time.With:0.00} ms with");
+            narration.WriteLine(
+                $"a linearizable read in {time.Datacenter}: {time.Without:0.00} ms without leases, {time.With:0.00} ms with"
+            );
         }
 
-        narration.WriteLine($"reads: {result.LinearizableReads.Checked} linearizable reads of the newest write, {result.LinearizableReads.Stale} stale");
+        narration.WriteLine(
+            $"reads: {result.LinearizableReads.Checked} linearizable reads of the newest write, {result.LinearizableReads.Stale} stale"
+        );
         narration.WriteLine(
             $"jobs: {jobs.Finished} finished, {jobs.Unfinished} unfinished, {jobs.TakenOver} taken over, {jobs.RefusedWrites} writes of old workers refused, {jobs.WrongResults} steps missing or done twice"
         );
@@ -119,7 +123,18 @@ internal static class DemoProgram
                     ["local_reads"] = result.LocalReads,
                     ["linearizable_reads"] = result.LinearizableReads.Checked,
                     ["stale_reads"] = result.LinearizableReads.Stale,
-                    ["read_ms"] = new JsonObject(result.ReadTimes.Select(time => KeyValuePair.Create<string, JsonNode?>(time.Datacenter, new JsonObject { ["without_leases"] = Math.Round(time.Without, 2), ["with_leases"] = Math.Round(time.With, 2) }))),
+                    ["read_ms"] = new JsonObject(
+                        result.ReadTimes.Select(time =>
+                            KeyValuePair.Create<string, JsonNode?>(
+                                time.Datacenter,
+                                new JsonObject
+                                {
+                                    ["without_leases"] = Math.Round(time.Without, 2),
+                                    ["with_leases"] = Math.Round(time.With, 2),
+                                }
+                            )
+                        )
+                    ),
                     ["killed_datacenter"] = result.Killed,
                     ["revision"] = audit.Revision,
                     ["hash"] = audit.Hash,

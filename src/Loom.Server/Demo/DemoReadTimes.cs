@@ -32,7 +32,14 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
         return [.. voters.Select((node, i) => new ReadTime(node.Datacenter, without[i], with[i]))];
     }
 
-    private Task<ChangeSettingResponse> TurnLeasesOnAsync(DemoNode node, CancellationToken token) => cluster.Endpoints.Of(node).Status.ChangeSettingAsync(new ChangeSettingRequest { Name = "read-leases", Value = "on" }, cancellationToken: token).ResponseAsync;
+    private Task<ChangeSettingResponse> TurnLeasesOnAsync(DemoNode node, CancellationToken token) =>
+        cluster
+            .Endpoints.Of(node)
+            .Status.ChangeSettingAsync(
+                new ChangeSettingRequest { Name = "read-leases", Value = "on" },
+                cancellationToken: token
+            )
+            .ResponseAsync;
 
     private async Task<double> MedianAsync(DemoNode node, CancellationToken token)
     {

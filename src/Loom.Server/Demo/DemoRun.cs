@@ -40,7 +40,10 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         }
 
         phase = "timing reads";
-        IReadOnlyList<ReadTime> readTimes = await new DemoReadTimes(cluster, view).RunAsync(options.Wan.Count > 0, token);
+        IReadOnlyList<ReadTime> readTimes = await new DemoReadTimes(cluster, view).RunAsync(
+            options.Wan.Count > 0,
+            token
+        );
         clock.Start();
         foreach (string datacenter in DemoCluster.Datacenters)
         {
@@ -281,5 +284,6 @@ internal sealed record DemoResult(
     (long Checked, long Stale) LinearizableReads
 )
 {
-    public bool Passed => Audit.Passed && Jobs.Passed && Acknowledged > 0 && LinearizableReads is { Checked: > 0, Stale: 0 };
+    public bool Passed =>
+        Audit.Passed && Jobs.Passed && Acknowledged > 0 && LinearizableReads is { Checked: > 0, Stale: 0 };
 }
