@@ -78,13 +78,14 @@ internal static class LoomStoreFactory
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };
-            new DashboardRpcHandlers(replica, metrics.Times).Register(node.Rpc);
+            new DashboardRpcHandlers(replica, metrics.Times, metrics.Reads).Register(node.Rpc);
             replica.Inspector = new MemberInspector(
                 node,
                 copy,
                 () => replica.Status,
                 () => machine.IsAwaited ? null : machine.Current.Auth.State.IsEnabled,
-                () => replica.BackupProblem()
+                () => replica.BackupProblem(),
+                () => replica.Load
             );
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;

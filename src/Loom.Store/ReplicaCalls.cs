@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Diagnostics;
 
 namespace Loom.Store;
 
@@ -11,6 +12,9 @@ internal static class ReplicaCalls
     }
 
     public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
+
+    /// <inheritdoc cref="Replica.StoreReplica.Load"/>
+    public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;
 
     /// <inheritdoc cref="LoomStore.ConfirmAsync"/>
     public static async ValueTask ConfirmAsync(this ILoomStore store, CancellationToken cancellationToken)

@@ -68,6 +68,9 @@ internal sealed class ImmediateNode : IRaftNode
     /// <summary>No leader was heard for three election timeouts; a test says so.</summary>
     public bool NoQuorum { get; set; }
 
+    /// <summary>The read lease that a test has given it. A read that must wait by it is a barrier.</summary>
+    public ReadLease? Lease { get; set; }
+
     /// <summary>How many proposals were applied.</summary>
     public long Proposals => Volatile.Read(ref index);
 
@@ -185,6 +188,9 @@ internal sealed class ImmediateNode : IRaftNode
             return new ValueTask<long>(index);
         }
     }
+
+    /// <inheritdoc/>
+    public ReadLease? TakeReadLease() => Lease;
 
     /// <inheritdoc/>
     public ValueTask TransferLeadershipAsync(

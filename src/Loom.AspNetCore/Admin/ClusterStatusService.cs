@@ -6,6 +6,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Diagnostics;
 
 namespace Loom.AspNetCore.Admin;
 
@@ -17,8 +18,11 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
 {
     public override async Task<ClusterStatusResponse> Status(ClusterStatusRequest request, ServerCallContext context)
     {
-        LoomStatus status = (await callers.RequireUserAsync(context)).Status;
+        ILoomReplica store = await callers.RequireUserAsync(context);
+        LoomStatus status = store.Status;
         ClusterStatusResponse response = Describe(status, addresses);
+        LoadReport load = store.RecentLoad();
+        (response.LocalReads, response.LeaderReads) = (load.LocalReads, load.LeaderReads);
         response.Warnings.AddRange([.. status.Warnings, .. port.Warnings]);
         return response;
     }
@@ -129,6 +133,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             SpaceRefusal = status.SpaceRefusal ?? "",
             Autopilot = raft.Autopilot ?? "",
             FeatureLevel = status.Configuration.FeatureLevel,
+            ReadLeaseMilliseconds = (long)status.Configuration.ReadLeaseDuration.TotalMilliseconds,
             SnapshotBytes = raft.Snapshot?.Bytes ?? 0,
             SnapshotEstimatedBytes = raft.Snapshot?.EstimatedBytes ?? 0,
         };
@@ -161,6 +166,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             Suspicion = peer?.Suspicion ?? 0,
             Trouble = peer?.Problem ?? "",
             Missing = raft.MissingVoters.Contains(member.Id),
+            HoldsReadLease = self ? raft.HoldsReadLease : raft.ReadLeaseHolders.Contains(member.Id),
             ProtocolVersion = self ? raft.ProtocolVersion : peer?.ProtocolVersion ?? 0,
             PeerUrls = { member.PeerUrls },
             ClientUrls = { addresses.Of(member, raft) },

@@ -77,6 +77,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             ["keys"] = status.Keys,
             ["size"] = status.SizeInUseBytes,
             ["quota"] = status.QuotaBytes,
+            ["readLeases"] = status.Configuration.ReadLeaseDuration > TimeSpan.Zero,
             ["alarms"] = DashboardCall.List(
                 status.Alarms.Select(alarm => new JsonObject
                 {

@@ -21,7 +21,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         RangeResult result;
         try
         {
-            result = await ReadAsync(request.Serializable, (store, query), static (read, consistency) =>
+            result = await ReadAsync(context, request.Serializable, (store, query), static (read, consistency) =>
                 read.store.RangeAsync(read.query, consistency, CancellationToken.None)
             );
         }
@@ -67,7 +67,7 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         try
         {
             bool isSerializable = RequestTranslation.IsSerializable(request);
-            result = await ReadAsync(isSerializable, (store, transaction), static (read, consistency) =>
+            result = await ReadAsync(context, isSerializable, (store, transaction), static (read, consistency) =>
                 read.store.TransactAsync(read.transaction, consistency, CancellationToken.None)
             );
         }
@@ -150,25 +150,31 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     }
 
     private static ValueTask<TResult> ReadAsync<TRead, TResult>(
+        ServerCallContext context,
         bool isSerializable,
         TRead read,
         Func<TRead, ReadConsistency, ValueTask<TResult>> run
-    ) => isSerializable ? ReadHereAsync(read, run) : run(read, ReadConsistency.WholeStore);
+    )
+    {
+        ReadConsistency asked = ReadMetadata.Consistency(context.GetHttpContext().Request.Headers, isSerializable);
+        return asked.IsLinearizable ? run(read, asked) : ReadHereAsync(read, asked, run);
+    }
 
     /// <summary>
-    /// A serializable read may ask for a revision that is not applied here yet. Another member may have given it to the
-    /// client a moment ago: Go's transactions in memory read so, over all members.
+    /// A read that may be stale may ask for a revision that is not applied here yet. Another member may have given it
+    /// to the client a moment ago: Go's transactions in memory read so, over all members.
     /// So the read is asked again through the quorum. There, only a revision that no client has written yet is in the
     /// future. (etcd refuses at once.)
     /// </summary>
     private static async ValueTask<TResult> ReadHereAsync<TRead, TResult>(
         TRead read,
+        ReadConsistency asked,
         Func<TRead, ReadConsistency, ValueTask<TResult>> run
     )
     {
         try
         {
-            return await run(read, ReadConsistency.Local);
+            return await run(read, asked);
         }
         catch (LoomException future) when (future.Code == LoomErrorCode.FutureRevision)
         {

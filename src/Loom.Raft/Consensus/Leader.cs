@@ -66,6 +66,8 @@ internal sealed class Leader
 
     public IReadOnlyList<GrantedLease> GrantedLeases => leases.Granted;
 
+    public long QuorumIndex => Math.Min(replicator.MatchReached(), state.Log.LastIndex);
+
     /// <summary>Members want read leases, and the order of a failed transfer forbids them for the rest of this term (G5).</summary>
     public bool NeedsNewTerm =>
         leases is { AreOn: true, AreSuspended: true } && !transfer.IsActive && promises.AreWanted;

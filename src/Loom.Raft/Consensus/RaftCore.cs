@@ -172,6 +172,9 @@ internal sealed class RaftCore
     /// <summary>On a leader: the leases of other members, for which each commit waits (G3); elsewhere none.</summary>
     public IReadOnlyList<GrantedLease> GrantedLeases => state.Role == RaftRole.Leader ? leader.GrantedLeases : [];
 
+    /// <summary>On a leader: a quorum has flushed up to here, and only holders delay the commit. Elsewhere the commit index.</summary>
+    public long QuorumIndex => state.Role == RaftRole.Leader ? leader.QuorumIndex : state.Commit;
+
     /// <summary>On a leader: fills a view of every other member; elsewhere leaves the list empty.</summary>
     public void Peers(List<PeerView> into)
     {

@@ -58,4 +58,5 @@ internal static class RaftEvents
     public static readonly EventId ConnectionRefused = new(2051, nameof(ConnectionRefused));
     public static readonly EventId PeerUnreachable = new(2052, nameof(PeerUnreachable));
     public static readonly EventId NotOnLinux = new(2053, nameof(NotOnLinux));
+    public static readonly EventId ReadLeaseTaken = new(2054, nameof(ReadLeaseTaken));
 }

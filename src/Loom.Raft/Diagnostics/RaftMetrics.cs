@@ -63,9 +63,19 @@ internal sealed class RaftMetrics : IDisposable
             () => status() is { LogPause: null, ApplyPause: null } ? 0 : 1,
             "1: the disk is full; nothing is logged or applied."
         );
+        meter.Gauge(
+            "loom.raft.holds_read_lease",
+            () => status().HoldsReadLease ? 1 : 0,
+            "1: this member serves linearizable reads without the network."
+        );
+        meter.Gauges(
+            "loom.raft.peer.holds_read_lease",
+            () => status().ReadLeaseHolders.Select(holder => new Measurement<int>(1, PeerTag(holder))),
+            "On the leader: 1 for each other member with a read lease. Writes wait for it."
+        );
         meter.Gauges(
             "loom.raft.peer.connected",
-            () => status().Peers.Select(peer => new Measurement<int>(peer.Connected ? 1 : 0, PeerTag(peer))),
+            () => status().Peers.Select(peer => new Measurement<int>(peer.Connected ? 1 : 0, PeerTag(peer.Id))),
             "1: there are connections to the member."
         );
         meter.Gauges(
@@ -73,7 +83,7 @@ internal sealed class RaftMetrics : IDisposable
             () =>
                 status()
                     .Peers.Where(peer => double.IsFinite(peer.RttMilliseconds))
-                    .Select(peer => new Measurement<double>(peer.RttMilliseconds / 1e3, PeerTag(peer))),
+                    .Select(peer => new Measurement<double>(peer.RttMilliseconds / 1e3, PeerTag(peer.Id))),
             "Smoothed round trip to the member, as the leader measures it.",
             "s"
         );
@@ -81,5 +91,5 @@ internal sealed class RaftMetrics : IDisposable
 
     public void Dispose() => meter.Dispose();
 
-    private static KeyValuePair<string, object?> PeerTag(PeerStatus peer) => new("peer", peer.Id.ToString());
+    private static KeyValuePair<string, object?> PeerTag(MemberId peer) => new("peer", peer.ToString());
 }

@@ -153,6 +153,7 @@ internal sealed class MemberPeers
             ProtocolVersion = Formation.VersionWith(id),
             ClientUrls = Formation.ClientUrlsOf(id),
             Problem = Transport.ProblemOf(id),
+            ClockRate = Transport.ClockRateOf(id),
         };
     }
 

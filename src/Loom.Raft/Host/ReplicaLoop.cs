@@ -21,6 +21,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
     private readonly ReplicaCore replica = running.Replica;
     private readonly StatusBoard board = running.Board;
     private readonly MembershipTasks maintenance = new(context, running, new AutopilotTask(context.Options), rpc);
+    private readonly SlowHolderLog slowHolders = new(running.Replica.Core, context.Log);
     private List<ReplicaEvent> spare = [];
     private long statusAt;
     private long dueSince;
@@ -138,6 +139,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         Publish(effects, at);
         running.History.Tick(at);
         CallCompletion.GiveAll(effects, running.History, at);
+        slowHolders.Tick(at, running.Log.LastIndex);
         maintenance.Run(at);
     }
 

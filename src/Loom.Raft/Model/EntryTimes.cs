@@ -23,4 +23,7 @@ internal sealed record EntryTimes
 
     /// <summary>Only on <see cref="Leader"/>: when it heard of each other member's flush, by the value of the id.</summary>
     public IReadOnlyDictionary<ulong, long> Acknowledged { get; init; } = new Dictionary<ulong, long>();
+
+    /// <summary>Only on <see cref="Leader"/>: the holder of a read lease that delayed the commit, and when a quorum had it.</summary>
+    public (MemberId Holder, long Since)? AwaitedHolder { get; init; }
 }

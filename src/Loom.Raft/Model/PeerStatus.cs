@@ -22,4 +22,7 @@ public sealed record PeerStatus(MemberId Id, bool Connected, long Match, double 
     /// is, or nothing is known yet.
     /// </summary>
     public string Problem { get; init; } = "";
+
+    /// <summary>Of its clock, compared with this member's. Null: not measured yet.</summary>
+    internal Model.ClockRate? ClockRate { get; init; }
 }

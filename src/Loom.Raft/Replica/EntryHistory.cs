@@ -13,6 +13,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
     private readonly PositionHistory appended = StartAt(log, log.LastIndex);
     private readonly PositionHistory durable = StartAt(log, log.DurableIndex);
     private readonly PositionHistory committed = StartAt(log, core.Commit);
+    private readonly HolderHistory holders = new(core, log);
     private readonly List<PeerView> peers = [];
     private (MemberId Leader, long Term) followed;
 
@@ -39,6 +40,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
             CheckFollowers(now);
         }
 
+        holders.Tick(now);
         committed.Note(log, core.Commit, now);
     }
 
@@ -70,6 +72,7 @@ internal sealed class EntryHistory(MemberId self, RaftCore core, IRaftLog log)
             Durable = durable.Reached(index, term),
             Committed = commit,
             Acknowledged = acknowledged,
+            AwaitedHolder = leader == self && commit is { } at ? holders.Awaited(index, term, at) : null,
         };
     }
 

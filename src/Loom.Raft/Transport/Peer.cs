@@ -107,6 +107,10 @@ internal sealed class Peer : IDisposable
                 PeerDial.HangUp(socket);
             }
         }
+        if (channel == ChannelKind.Control)
+        {
+            Health.Reconnected();
+        }
         Channel(channel).DialNow();
         Publish(channel);
     }
@@ -303,7 +307,7 @@ internal sealed class Peer : IDisposable
             case FrameKind.Ping:
                 if (delivery.Channel == ChannelKind.Control)
                 {
-                    Health.PingArrived(context.Now());
+                    Health.PingArrived(delivery.Stamp, context.Now());
                 }
                 Channel(delivery.Channel).Pong(delivery.Stamp);
                 break;

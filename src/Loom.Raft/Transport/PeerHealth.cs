@@ -1,4 +1,5 @@
 using DotNext.Diagnostics;
+using Loom.Raft.Model;
 
 namespace Loom.Raft.Transport;
 
@@ -13,6 +14,7 @@ internal sealed class PeerHealth
 
     private readonly object gate = new();
     private readonly PhiAccrualFailureDetector detector;
+    private readonly ClockComparison clocks = new();
     private double rtt = double.NaN;
     private bool heard;
 
@@ -35,10 +37,34 @@ internal sealed class PeerHealth
         }
     }
 
-    public void PingArrived(long now)
+    /// <summary>Null: not measured yet.</summary>
+    public ClockRate? ClockRate
+    {
+        get
+        {
+            lock (gate)
+            {
+                return clocks.Rate;
+            }
+        }
+    }
+
+    /// <summary>A new connection brings the pings, perhaps from another clock.</summary>
+    public void Reconnected()
     {
         lock (gate)
         {
+            clocks.Forget();
+        }
+    }
+
+    /// <param name="sentAt">By the peer's clock.</param>
+    /// <param name="now">By ours.</param>
+    public void PingArrived(long sentAt, long now)
+    {
+        lock (gate)
+        {
+            clocks.Add(sentAt, now, rtt * 1e6);
             heard = true;
             Timestamp stamp = StampOf(now);
             // A detector over its threshold ignores every further beat: it has to forget first, or the peer stays

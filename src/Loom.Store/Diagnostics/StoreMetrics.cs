@@ -7,7 +7,7 @@ namespace Loom.Store.Diagnostics;
 
 /// <summary>
 /// The meter <c>Loom.Store</c> of one store, tagged with its member's name, and the activity source of that name.
-/// Writes are measured from the proposal until they are applied here; reads are not, at all.
+/// Writes are measured from the proposal until they are applied here. Linearizable reads are only counted.
 /// </summary>
 internal sealed class StoreMetrics : IDisposable
 {
@@ -33,6 +33,17 @@ internal sealed class StoreMetrics : IDisposable
             "loom.store.writes.failed",
             description: "Writes that ended without an outcome of the state: not applied, or not known."
         );
+        _ = meter.CreateObservableCounter(
+            "loom.store.linearizable_reads",
+            () =>
+                (Measurement<long>[])
+                    [
+                        Measure(ReadPath.Lease, "lease"),
+                        Measure(ReadPath.LeaseAfterWait, "lease_after_wait"),
+                        Measure(ReadPath.Leader, "leader"),
+                    ],
+            description: "Linearizable reads: by a read lease at once, by one after a write under way, or through the leader."
+        );
     }
 
     /// <summary>For each meter of a member's store: the tags tell it from other stores in the process.</summary>
@@ -40,6 +51,8 @@ internal sealed class StoreMetrics : IDisposable
 
     /// <summary>The same writes, for the dashboard.</summary>
     public WriteTimes Times { get; } = new();
+
+    public ReadCounter Reads { get; } = new();
 
     public bool MeasuresWrites => write.Enabled || Times.IsWanted;
 
@@ -102,4 +115,7 @@ internal sealed class StoreMetrics : IDisposable
     }
 
     public void Dispose() => meter.Dispose();
+
+    private Measurement<long> Measure(ReadPath path, string name) =>
+        new(Reads.Total(path), new KeyValuePair<string, object?>("path", name));
 }

@@ -13,7 +13,7 @@ namespace Loom.Store.Inspection;
 /// What every member tells the member that serves the dashboard (decision 0043). Responses are JSON; fields are only added.
 /// They hold keys, and no caller is checked here. The dashboard checks its user before it shows any.
 /// </summary>
-internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes times)
+internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes times, ReadCounter reads)
 {
     private readonly long opened = Stopwatch.GetTimestamp();
 
@@ -89,6 +89,9 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
         }
 
         json.WriteEndArray();
+        json.WriteBoolean("readLease", raft.HoldsReadLease);
+        json.WriteNumber("localReads", reads.Local);
+        json.WriteNumber("leaderReads", reads.Total(ReadPath.Leader));
         json.WriteNumber("failed", times.Failed);
         json.WriteStartArray("writes");
         foreach ((long microseconds, long count) in times.Read())

@@ -70,6 +70,12 @@ internal sealed record LinkReport
     /// <summary>The true offset lies within this distance of the measured one.</summary>
     public double ClockErrorMilliseconds { get; set; }
 
+    /// <summary>How much faster the other member's monotonic clock runs than this one's. Null: not measured yet.</summary>
+    public double? ClockFasterPercent { get; set; }
+
+    /// <summary>What the round trip may explain of that.</summary>
+    public double ClockFasterErrorPercent { get; set; }
+
     /// <summary>Entries that the other member had applied, and that this one still lacked after a wait.</summary>
     public long EntriesBehind { get; set; }
 

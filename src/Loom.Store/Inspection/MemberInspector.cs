@@ -18,6 +18,7 @@ internal sealed class MemberInspector : IDisposable
     private readonly Func<LoomStatus> status;
     private readonly Func<bool?> usersEnabled;
     private readonly Func<string?> backupProblem;
+    private readonly Func<LoadReport> load;
     private readonly FlushTimes flushes;
     private readonly LinkProbe probe;
     private readonly OwnMachine machine;
@@ -28,15 +29,17 @@ internal sealed class MemberInspector : IDisposable
     /// <param name="status">The replica's.</param>
     /// <param name="usersEnabled">Null: the replica has no state yet.</param>
     /// <param name="backupProblem">Why the scheduled backups fail; null: they do not.</param>
+    /// <param name="load">The reads and writes of the last minute.</param>
     public MemberInspector(
         IRaftNode node,
         LoomOptions options,
         Func<LoomStatus> status,
         Func<bool?> usersEnabled,
-        Func<string?> backupProblem
+        Func<string?> backupProblem,
+        Func<LoadReport> load
     )
     {
-        this.backupProblem = backupProblem;
+        (this.backupProblem, this.load) = (backupProblem, load);
         (this.node, this.options, this.status, this.usersEnabled) = (node, options, status, usersEnabled);
         flushes = new FlushTimes(options.DataDirectory);
         probe = new LinkProbe(node);
@@ -77,6 +80,7 @@ internal sealed class MemberInspector : IDisposable
             PreferredDatacenters = inForce.PreferredDatacenters,
             BackupProblem = backupProblem(),
             Settings = OwnSettings.Of(inForce),
+            Load = load(),
             Links = await links.ConfigureAwait(false),
         };
         (facts.Disk, facts.DiskProblem) = await disk.ConfigureAwait(false);
@@ -106,6 +110,8 @@ internal sealed class MemberInspector : IDisposable
             CompactRevision = status.CompactRevision.Number,
             Epoch = status.Epoch,
             FeatureLevel = raft.FeatureLevel,
+            ReadLeaseMilliseconds = status.Configuration.ReadLeaseDuration.TotalMilliseconds,
+            HoldsReadLease = raft.HoldsReadLease,
             Keys = status.Keys,
             Versions = status.Versions,
             Watches = status.Watches,

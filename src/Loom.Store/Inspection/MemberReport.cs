@@ -30,6 +30,9 @@ internal sealed record MemberReport
 
     public ProcessReport Process { get; set; } = new();
 
+    /// <summary>Of the last minute. All zero from a member of an older version.</summary>
+    public LoadReport Load { get; set; }
+
     /// <summary>One for each other member.</summary>
     public IReadOnlyList<LinkReport> Links { get; set; } = [];
 
@@ -81,6 +84,11 @@ internal sealed record StatusReport
     public long Epoch { get; set; }
 
     public int FeatureLevel { get; set; }
+
+    /// <summary>The duration of a read lease; 0: the cluster has none.</summary>
+    public double ReadLeaseMilliseconds { get; set; }
+
+    public bool HoldsReadLease { get; set; }
 
     public long Keys { get; set; }
 

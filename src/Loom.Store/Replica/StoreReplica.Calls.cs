@@ -125,10 +125,12 @@ internal sealed partial class StoreReplica
         // A lease may name no entry for these keys while this replica still lacks others. Only a barrier shows it whole.
         if (node.TakeReadLease() is not { } lease || !hasCaughtUp || cancellationToken.IsCancellationRequested)
         {
+            metrics?.Reads.Add(ReadPath.Leader);
             return ConfirmAsync(cancellationToken);
         }
 
         long index = (consistency.Scope is { } ranges ? new ReadScope(ranges) : scope).IndexBy(lease);
+        metrics?.Reads.Add(index == 0 ? ReadPath.Lease : ReadPath.LeaseAfterWait);
         return index == 0 ? ValueTask.CompletedTask : BarrierAsync(lease, index, cancellationToken);
     }
 

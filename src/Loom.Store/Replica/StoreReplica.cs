@@ -28,6 +28,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private readonly BoundedReads bounded;
     private readonly WatchDispatcher watches;
     private readonly StoreMetrics? metrics;
+    private readonly RecentLoad? load;
     private readonly TimeProvider time;
     private int disposed;
     private volatile bool isClosed;
@@ -68,6 +69,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             log
         );
         metrics?.Observe(() => Status);
+        load = metrics is null ? null : new RecentLoad(metrics.Reads, () => machine.Revision, time);
     }
 
     /// <summary>Reads the token of the cluster from the member; null: the options have it.</summary>
@@ -141,6 +143,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         }
     }
 
+    /// <summary>The reads and writes of the last minute.</summary>
+    public LoadReport Load => load?.Report() ?? default;
+
     /// <summary>Closing has ended.</summary>
     public bool IsClosed => isClosed;
 
@@ -165,6 +170,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         }
 
         bounded.Dispose();
+        load?.Dispose();
         Observer?.Dispose();
         Inspector?.Dispose();
         Certificates?.Dispose();

@@ -10,11 +10,13 @@ namespace Loom.Store.Tracing;
 /// <param name="Disk">Until it was flushed.</param>
 /// <param name="Commit">Until the member knew that it is committed.</param>
 /// <param name="Acknowledged">Only from the leader that appended it: until each other member's acknowledgement.</param>
+/// <param name="Holder">Only from that leader: the holder of a read lease that delayed the commit.</param>
 internal sealed record EntryReport(
     bool IsDurable = false,
     long? Disk = null,
     long? Commit = null,
-    Dictionary<ulong, long>? Acknowledged = null
+    Dictionary<ulong, long>? Acknowledged = null,
+    HolderWait? Holder = null
 )
 {
     /// <param name="times">Of a committed entry.</param>
@@ -27,6 +29,9 @@ internal sealed record EntryReport(
             (times.Committed - times.Appended) / 100,
             times.Leader == self && times.Appended is { } appended
                 ? times.Acknowledged.ToDictionary(heard => heard.Key, heard => (heard.Value - appended) / 100)
+                : null,
+            times is { AwaitedHolder: var (holder, since), Committed: { } committed }
+                ? new HolderWait(holder.Value, (committed - since) / 100)
                 : null
         );
 
@@ -38,6 +43,10 @@ internal sealed record EntryReport(
             Commit ?? later.Commit,
             Acknowledged is null || later.Acknowledged is null
                 ? Acknowledged ?? later.Acknowledged
-                : Acknowledged.UnionBy(later.Acknowledged, heard => heard.Key).ToDictionary()
+                : Acknowledged.UnionBy(later.Acknowledged, heard => heard.Key).ToDictionary(),
+            Holder ?? later.Holder
         );
 }
+
+/// <summary>The id of a holder, and how long the commit waited for it after a quorum had the entry.</summary>
+internal sealed record HolderWait(ulong Member, long Ticks);

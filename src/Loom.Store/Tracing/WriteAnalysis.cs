@@ -41,8 +41,18 @@ internal static class WriteAnalysis
                     .ThenBy(member => member.DurableAfter ?? TimeSpan.MaxValue),
             ],
         };
-        return WriteCauses.Of(report, Ticks(leader?.Facts?.Commit));
+        return WriteCauses.Of(report, Ticks(leader?.Facts?.Commit), HolderOf(leader?.Facts?.Holder, parts));
     }
+
+    /// <summary>A holder that has left the cluster since has only its id.</summary>
+    private static (string Name, TimeSpan Wait)? HolderOf(HolderWait? wait, IReadOnlyList<MemberPart> parts) =>
+        wait is null
+            ? null
+            : (
+                parts.FirstOrDefault(part => part.Member.Id.Value == wait.Member)?.Member.Name
+                    ?? new MemberId(wait.Member).ToString(),
+                TimeSpan.FromTicks(wait.Ticks)
+            );
 
     /// <summary>Each stage ends at its moment, or where the stage before it ended, if that is later.</summary>
     private static WriteStages? Stages(ObservedWrite write, EntryTimes entry)

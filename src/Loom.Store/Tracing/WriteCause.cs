@@ -26,4 +26,7 @@ public enum WriteCause
 
     /// <summary>The write waited for a quorum. Which voter was late is not known.</summary>
     Quorum = 6,
+
+    /// <summary>A quorum had the write, and a member with a read lease had not received it yet.</summary>
+    LeaseHolder = 7,
 }

@@ -9,8 +9,9 @@ internal static class WriteCauses
     private const string CheckVoters = "Run loom status to see which voters are missing or behind.";
 
     /// <param name="report">With its stages and members.</param>
-    /// <param name="leaderCommit">How long the leader waited for its quorum; null: not known.</param>
-    public static WriteReport Of(WriteReport report, TimeSpan? leaderCommit)
+    /// <param name="leaderCommit">How long the leader waited until the commit; null: not known.</param>
+    /// <param name="holder">The holder of a read lease that the leader waited for, and its part of that time.</param>
+    public static WriteReport Of(WriteReport report, TimeSpan? leaderCommit, (string Name, TimeSpan Wait)? holder)
     {
         if (report.Stages is not { } stages)
         {
@@ -22,16 +23,25 @@ internal static class WriteCauses
             };
         }
 
+        // The wait for a holder is a part of the stage "commit", and a cause of its own.
+        TimeSpan held = holder?.Wait ?? TimeSpan.Zero;
         (TimeSpan Took, Func<WriteReport> Explain)[] causes =
         [
             (stages.Election, () => Election(report, stages.Election)),
             (stages.Queue, () => Queue(report, stages.Queue)),
             (stages.Forward, () => Network(report, report.Member, stages.Forward)),
-            (stages.Commit, () => Commit(report, stages.Commit, leaderCommit)),
+            (stages.Commit - held, () => Commit(report, stages.Commit - held, leaderCommit - held)),
+            (held, () => LeaseHolder(report, holder!.Value.Name, held)),
             (stages.Flush, () => Disk(report, report.Member, stages.Flush)),
             (stages.Apply, () => Apply(report, stages.Apply)),
         ];
-        return causes.MaxBy(cause => cause.Took).Explain();
+        WriteReport named = causes.MaxBy(cause => cause.Took).Explain();
+        return holder is var (name, _) && named.Cause != WriteCause.LeaseHolder && held >= report.Duration / 10
+            ? named with
+            {
+                Explanation = $"{named.Explanation} It also waited {ForHolder(report, name, held)}",
+            }
+            : named;
     }
 
     public static WriteReport OfSnapshot(WriteReport report) =>
@@ -136,6 +146,19 @@ internal static class WriteCauses
             ),
         };
     }
+
+    private static WriteReport LeaseHolder(WriteReport report, string member, TimeSpan took) =>
+        With(
+            report,
+            WriteCause.LeaseHolder,
+            member,
+            $"A quorum had the write, and it waited {ForHolder(report, member, took)}",
+            $"Each write waits one round trip to each holder. If this was longer, {member} was slow or gone: see loom events. "
+                + "A member that reads only locally, or with a bounded age, holds no lease."
+        );
+
+    private static string ForHolder(WriteReport report, string member, TimeSpan took) =>
+        $"{Text(took)} for {Placed(report, member)}, which held a read lease.";
 
     private static WriteReport Disk(WriteReport report, string member, TimeSpan took) =>
         With(

@@ -44,6 +44,9 @@ internal sealed class RealCluster : IAsyncDisposable
     /// <summary>How long an empty directory listens for a cluster; null: as long as in production.</summary>
     public TimeSpan? ListenTime { get; set; } = TimeSpan.Zero;
 
+    /// <summary>The clock of every member that is started from now on; null: the system's.</summary>
+    public Func<long>? Now { get; set; }
+
     public IEnumerable<RaftNode> Nodes => running.Values.Select(r => r.Node);
 
     public RaftNode this[string name] => running[name].Node;
@@ -92,6 +95,7 @@ internal sealed class RealCluster : IAsyncDisposable
             {
                 SeekLimit = seekLimit ?? settings.SeekLimit,
                 ListenTime = ListenTime,
+                Now = Now ?? settings.Now,
                 Silence = TimeSpan.FromSeconds(1),
                 LeaderHealth = TimeSpan.FromSeconds(1),
 

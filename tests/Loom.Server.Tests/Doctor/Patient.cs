@@ -85,6 +85,40 @@ internal sealed class Patient
         }
     }
 
+    /// <summary>The other clocks keep their rate.</summary>
+    public void SpeedClock(string name, double percent, double error = 0.2)
+    {
+        foreach (LinkReport link in this[name].Links)
+        {
+            (link.ClockFasterPercent, Link(link.To, name).ClockFasterPercent) = (-percent, percent);
+            link.ClockFasterErrorPercent = Link(link.To, name).ClockFasterErrorPercent = error;
+        }
+    }
+
+    /// <summary>Turns read leases on.</summary>
+    public Patient WithLeases(params string[] holders)
+    {
+        Everywhere(member => member.Status.ReadLeaseMilliseconds = 1000);
+        Array.ForEach(holders, holder => this[holder].Status.HoldsReadLease = true);
+        return this;
+    }
+
+    /// <summary>A minute in which one member read. Both figures are for a second.</summary>
+    public Patient WithLoad(string reader, long reads, long writes)
+    {
+        Everywhere(member => member.Load = new LoadReport(60, 0, 0, 60 * writes));
+        this[reader].Load = this[reader].Status.HoldsReadLease
+            ? this[reader].Load with
+            {
+                LocalReads = 60 * reads,
+            }
+            : this[reader].Load with
+            {
+                LeaderReads = 60 * reads,
+            };
+        return this;
+    }
+
     // The names are hexadecimal digits, and serve as ids too.
     private static ExaminedMember Healthy(string name, string datacenter, string[] all) =>
         new()
@@ -140,6 +174,7 @@ internal sealed class Patient
             RoundTripMilliseconds = 80,
             ClockOffsetMilliseconds = 0,
             ClockErrorMilliseconds = 40,
+            ClockFasterPercent = 0,
             ProtocolVersion = 3,
         };
 }

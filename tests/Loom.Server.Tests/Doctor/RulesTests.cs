@@ -48,6 +48,21 @@ internal sealed class RulesTests
         ("clock ahead", p => p.MoveClock("b", 1100), "Warning clock-offset b"),
         ("clock of the asked member behind", p => p.MoveClock("a", -5000), "Warning clock-offset a"),
         ("offset that the round trip explains", p => p.MoveClock("b", 1500, error: 600), ""),
+        ("rate that the round trip explains", p => p.WithLeases().SpeedClock("b", 1.5, error: 0.5), ""),
+        ("clock fast", p => p.WithLeases().SpeedClock("b", 1.3), "Warning clock-rate b"),
+        ("clock of the leader very slow", p => p.WithLeases().SpeedClock("a", -2.3), "Critical clock-rate a"),
+        ("clock fast without leases", p => p.SpeedClock("b", 8), "Note clock-rate b"),
+        ("one member measures a wrong rate", p => p.WithLeases().Link("a", "b").ClockFasterPercent = 5, ""),
+        ("many far reads", p => p.WithLoad("b", reads: 10, writes: 2), "Note read-leases-would-help b"),
+        ("few far reads", p => p.WithLoad("b", reads: 9, writes: 0), ""),
+        ("far reads beside many writes", p => p.WithLoad("b", reads: 99, writes: 20), ""),
+        ("many reads on the leader", p => p.WithLoad("a", reads: 1000, writes: 0), ""),
+        ("many near reads", p => p.WithLoad("b", 1000, 0).Link("b", "a").RoundTripMilliseconds = 4.9, ""),
+        ("many reads just after a start", p => p.WithLoad("b", 1000, 0)["b"].Load = new(9, 0, 1000, 0), ""),
+        ("many far reads by lease", p => p.WithLeases("b").WithLoad("b", reads: 1000, writes: 10), ""),
+        ("a holder that seldom reads", p => p.WithLeases("b").WithLoad("b", 1, 10), "Note read-lease-costly b"),
+        ("a holder that reads enough", p => p.WithLeases("b").WithLoad("b", reads: 2, writes: 19), ""),
+        ("an idle holder beside few writes", p => p.WithLeases("b").WithLoad("b", reads: 0, writes: 9), ""),
         ("disk with room", p => p["b"].Disk!.FreeBytes = 576 * MiB, ""),
         ("disk low", p => p["b"].Disk!.FreeBytes = 575 * MiB, "Warning disk-low b"),
         (
@@ -206,6 +221,7 @@ internal sealed class RulesTests
     {
         Patient patient = new();
         patient.MoveClock("b", -90_000);
+        patient.WithLoad("b", reads: 500, writes: 3).SpeedClock("b", -8.33);
         patient["c"].Settings["ElectionTimeout"] = "2 s";
         Cut(patient, "a", "c", null);
         Assert.That(
@@ -214,6 +230,8 @@ internal sealed class RulesTests
                 new[]
                 {
                     "The clock of b is 90 s behind 2 other members.",
+                    "The clock of b runs 8.3 % slower than that of 2 other members.",
+                    "b made 500 linearizable reads a second, up to 80 ms from the leader. The cluster had 3 writes a second.",
                     "Only the direction from c to a works. a cannot connect to c: refused.",
                     "--election-timeout (LoomOptions.ElectionTimeout) is 1 s on a, b; 2 s on c.",
                 }

@@ -54,6 +54,13 @@ export function roundTrip(one, other) {
   return known.length ? Math.min(...known) : null;
 }
 
+/** The linearizable reads of these members in a second, and the share that needed no packet. NaN: there were none. */
+export function readsOf(members) {
+  const total = (name) => members.reduce((all, { load }) => all + (load?.[name] || 0), 0);
+  const [local, all] = [total("localReads"), total("localReads") + total("leaderReads")];
+  return { all, share: local / all };
+}
+
 /** Without a leader, this page's member cannot tell a dead member from its own broken network. */
 function stateOf({ condition, pulse }, leader) {
   if (condition === "Unheard" && !leader) return ["unknown", "plain"];
@@ -83,6 +90,8 @@ function loadOf(pulse, before) {
     ...figures(buckets),
     failed: (pulse.failed - old.failed) / seconds,
     cpu: (pulse.cpuSeconds - old.cpuSeconds) / seconds,
+    localReads: (pulse.localReads - old.localReads) / seconds,
+    leaderReads: (pulse.leaderReads - old.leaderReads) / seconds,
   };
 }
 

@@ -5,6 +5,7 @@ const short = (value) => (value < 10 ? String(+value.toFixed(1)) : count(value))
 
 export const count = known((value) => Math.round(value).toLocaleString("en"));
 export const rate = known(short);
+export const percent = known((share) => `${Math.floor(100 * share)} %`); // Rounded down, so that 100 % means all.
 export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
 export const millis = known((ms) => (ms < 0.1 ? "<0.1 ms" : ms < 1000 ? `${short(ms)} ms` : `${short(ms / 1000)} s`));
 export const clock = known((time) => new Date(time).toLocaleTimeString("en-GB"));

@@ -1,14 +1,14 @@
 // All members with their figures, and the way to the changes.
 import { h, card, table, heading, note } from "./dom.js";
-import { count, rate, millis, size, duration } from "./format.js";
-import { cluster } from "./cluster.js";
+import { count, rate, percent, millis, size, duration } from "./format.js";
+import { cluster, readsOf } from "./cluster.js";
 import { stateBadge, roleBadge } from "./overview.js";
 import { change, add } from "./actions.js";
 
 export const members = () => ({
   title: "Members",
   head: () => {
-    const { members, root } = cluster.now;
+    const { members, root, readLeases } = cluster.now;
     const button = (member) =>
       h("button", { onclick: () => change(member), "aria-label": `Change ${member.name}` }, "Change");
     const problems = members.filter((member) => member.problem);
@@ -19,6 +19,7 @@ export const members = () => ({
         root && h("button.primary", { onclick: add }, "Add a member"),
       ),
       card(null, table("Members", [...COLUMNS, ...(root ? [["Action", button]] : [])], members)),
+      readLeases && card("Read leases", table("Read leases", READS, members)),
       card("Addresses", table("Addresses", ADDRESSES, members)),
       problems.map(({ problem }) => note("warn", problem)),
     ];
@@ -38,6 +39,13 @@ const COLUMNS = [
   ["Memory", ({ pulse }) => size(pulse?.memory), "number"],
   ["Disk free", ({ pulse }) => size(pulse?.diskFree >= 0 ? pulse.diskFree : null), "number"],
   ["Up for", ({ pulse }) => duration(pulse?.upSeconds), "number"],
+];
+
+const READS = [
+  ["Member", (member) => h("b", member.name)],
+  ["Lease", ({ pulse }) => (pulse ? (pulse.readLease ? "held" : "none") : "–")],
+  ["Linearizable reads/s", (member) => rate(member.load && readsOf([member]).all), "number"],
+  ["Local", (member) => percent(readsOf([member]).share), "number"],
 ];
 
 const ADDRESSES = [

@@ -1,7 +1,7 @@
 // The first view: is it well, what can be lost, who leads, how busy, how slow, how full, and what happened.
 import { h, card, badge, note, table, route } from "./dom.js";
-import { count, rate, millis, size, plural, clock } from "./format.js";
-import { cluster, otherPages } from "./cluster.js";
+import { count, rate, percent, millis, size, plural, clock } from "./format.js";
+import { cluster, otherPages, readsOf } from "./cluster.js";
 import { call } from "./api.js";
 import { map } from "./map.js";
 import { chart } from "./chart.js";
@@ -116,5 +116,19 @@ function datacenter({ name, members, tone }) {
     ["Lag", (member) => count(member.lag), "number"],
     ...(members[0].jobs != null ? [["Jobs", (member) => count(member.jobs), "number"]] : []),
   ];
-  return h(`section.card.datacenter.${tone}`, h("h2", name), table(`Members in ${name}`, columns, members));
+  return h(
+    `section.card.datacenter.${tone}`,
+    h("h2", name),
+    table(`Members in ${name}`, columns, members),
+    cluster.now.readLeases ? h("p.foot", readLeases(members)) : null,
+  );
+}
+
+function readLeases(members) {
+  const holders = members.filter(({ pulse }) => pulse?.readLease).map(({ name }) => name);
+  const { all, share } = readsOf(members);
+  return [
+    holders.length ? `Read lease: ${holders.join(", ")}.` : "No read lease.",
+    all > 0 ? ` ${percent(share)} of linearizable reads are local.` : "",
+  ].join("");
 }

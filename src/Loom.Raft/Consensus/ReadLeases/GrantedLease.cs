@@ -19,6 +19,9 @@ internal sealed class GrantedLease(MemberId holder, ulong incarnation, long rece
     /// <summary>The leader waits for the release, and takes no more receipts (G5).</summary>
     public bool IsRecalled { get; set; }
 
+    /// <summary>The holder was slow, and that is why the lease is recalled (G6). No decision reads this.</summary>
+    public bool IsSlow { get; set; }
+
     /// <summary>The holder is slow if it has not received this index at this time (G6).</summary>
     public (long Index, long At) Due { get; set; }
 }

@@ -155,6 +155,7 @@ internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromise
             else if (state.Now >= lease.Due.At)
             {
                 replicator.Find(lease.Holder)?.LeaseBackoff.Begin(state.Now, state.ReadLeaseDuration);
+                lease.IsSlow = true;
                 Recall(lease);
             }
         }

@@ -1,6 +1,8 @@
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Raft.Options;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;
@@ -101,8 +103,16 @@ internal sealed class NodeClient : IDisposable
     public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call) =>
         CallAsync(call, write: true);
 
-    public Task<RangeResponse> RangeAsync(RangeRequest request) =>
-        ReadAsync((invoker, options) => new KV.KVClient(invoker).RangeAsync(request, options));
+    /// <param name="request">The read.</param>
+    /// <param name="maxAge">How old the response may be; null: the request decides.</param>
+    public Task<RangeResponse> RangeAsync(RangeRequest request, TimeSpan? maxAge = null) =>
+        ReadAsync(
+            (invoker, options) =>
+                new KV.KVClient(invoker).RangeAsync(
+                    request,
+                    maxAge is { } age ? options.WithHeaders([new(ReadMetadata.MaxAge, GoDuration.Write(age))]) : options
+                )
+        );
 
     /// <summary>
     /// Begins a stream, on the endpoint that responded to the last call where there was one. The time-out is for each

@@ -118,6 +118,27 @@ internal static class Checks
         "Synchronize the clocks of all machines, for example with chrony or systemd-timesyncd."
     );
 
+    public static readonly Check ClockRate = Add(
+        "clock-rate",
+        "A clock runs too fast or too slow",
+        "Read leases assume that each clock's rate is within 1 percent of true time. This one differs more from most others. Above 2 percent, a read by lease may be stale, and the finding is critical. Without read leases it is a note.",
+        "Limit how fast the time service corrects the clock. For chrony, set: maxslewrate 1000. Check the clock source of a virtual machine. Until then, run: loom config set read-leases off."
+    );
+
+    public static readonly Check ReadLeasesWouldHelp = Add(
+        "read-leases-would-help",
+        "Many linearizable reads cross a long link",
+        "Members that are 5 ms or more from the leader made 10 such reads a second or more, and five times as many reads as the cluster had writes. With read leases these reads would be local.",
+        "Where a result may be a little old, read with a bounded age. Otherwise read docs/operate/read-leases.md, which says what leases assume and cost. Then run: loom config set read-leases on."
+    );
+
+    public static readonly Check ReadLeaseCostly = Add(
+        "read-lease-costly",
+        "Writes wait for a far member that seldom reads",
+        "The member holds a read lease, 5 ms or more from the leader. The cluster had 10 writes a second or more, and ten times as many writes as this member had reads.",
+        "Let the member's callers read locally or with a bounded age, or send them to another member. Its lease then ends by itself. Or run: loom config set read-leases off."
+    );
+
     public static readonly Check DiskFull = Add(
         "disk-full",
         "A disk is full",

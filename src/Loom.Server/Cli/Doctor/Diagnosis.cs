@@ -23,6 +23,7 @@ internal static class Diagnosis
             .. MemberRules.Of(cluster),
             .. PlacementRules.Of(cluster),
             .. LinkRules.Of(cluster),
+            .. ReadLeaseRules.Of(cluster),
             .. SamenessRules.Of(cluster),
             .. SpaceRules.Of(cluster),
             .. cluster.Examined.SelectMany(LimitRules.Of),

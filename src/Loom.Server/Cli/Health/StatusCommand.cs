@@ -156,6 +156,11 @@ internal static class StatusCommand
             session.Data.Line(line);
         }
 
+        foreach (string line in ReadLeaseLines.Of(survey))
+        {
+            session.Data.Line(line);
+        }
+
         if (UpgradeLine.Of(newest, survey.Responses) is { } upgrade)
         {
             session.Data.Line(upgrade);
@@ -207,6 +212,7 @@ internal static class StatusCommand
             newest.SizeInUseBytes,
             newest.QuotaBytes,
             survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max(),
+            newest.ReadLeaseMilliseconds,
             newest.Alarms.Select(alarm => new AlarmOutput(alarm.Kind, $"{alarm.MemberId:x}", NameOf(alarm.MemberId))),
             members
         );
@@ -238,6 +244,9 @@ internal static class StatusCommand
             own?.SpaceRefusal,
             own?.Version,
             own?.Warnings,
+            ReadLeaseLines.Holds(row, survey),
+            own?.LocalReads,
+            own?.LeaderReads,
             seen is { RttMilliseconds: > 0 } ? Math.Round(seen.RttMilliseconds, 3) : null,
             UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version ? version : null,
             unreached is null ? null : new NamedValues(unreached.Select(m => (m.Name, JsonValue.Create(m.Trouble)))),

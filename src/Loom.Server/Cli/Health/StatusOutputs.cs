@@ -17,6 +17,7 @@ internal sealed record StatusOutput(
     long SizeInUseBytes,
     long QuotaBytes,
     long FeatureLevel,
+    long ReadLeaseMilliseconds,
     IEnumerable<AlarmOutput> Alarms,
     IEnumerable<MemberStatusOutput> Members
 ) : IJsonOutput;
@@ -49,6 +50,9 @@ internal sealed record MemberStatusOutput(
     string? SpaceRefusal,
     string? Version,
     IEnumerable<string>? Warnings,
+    bool HoldsReadLease,
+    long? LocalReadsLastMinute,
+    long? LeaderReadsLastMinute,
     double? RttMilliseconds,
     int? ProtocolVersion,
     NamedValues? NoConnectionWith,

@@ -42,13 +42,24 @@ internal static class KvCommands
             Description = "only the value's bytes",
             Aliases = { "--print-value-only" },
         };
+        Option<string?> maxAge = new("--max-age")
+        {
+            HelpName = "duration",
+            Description = "accept a result that is at most so old, such as 5s; the member then needs no round trip",
+        };
         Command command = new("get", "Get a key or a range; exit code 3 when a single key does not exist");
         options.AddTo(command);
-        command.Options.Add(valueOnly);
+        command.AddOptions(maxAge, valueOnly);
         return common.SetAction(command, async (parsed, session) =>
         {
             RangeRequest request = options.Request(parsed);
-            RangeResponse response = await session.Client.RangeAsync(request);
+            TimeSpan? age = OptionValues.Duration(parsed, maxAge);
+            if (age is not null && parsed.GetResult(options.Consistency) is { Implicit: false })
+            {
+                throw CommandException.Usage("--max-age and --consistency exclude each other", "leave one out");
+            }
+
+            RangeResponse response = await session.Client.RangeAsync(request, age);
             WriteRange(session.Data, request, response, parsed.GetValue(valueOnly));
             if (request.RangeEnd.IsEmpty && response.Count == 0 && !request.CountOnly)
             {

@@ -23,6 +23,8 @@ internal sealed class Fleet : IAsyncDisposable
 
     public string Prefix { get; init; } = "";
 
+    public bool ReadLeases { get; init; }
+
     public ILoomReplica this[string name] => running[name].Services.GetRequiredService<ILoomReplica>();
 
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
@@ -123,6 +125,7 @@ internal sealed class Fleet : IAsyncDisposable
         options.DataDirectory = Path.Combine(directory, name);
         options.RequestTimeout = TimeSpan.FromSeconds(60);
         options.PasswordCost = 4;
+        options.ReadLeases = ReadLeases;
 
         // A busy machine must not cost a cluster its leader.
         options.ElectionTimeout = TimeSpan.FromSeconds(members.Length > 1 ? 4 : 1);

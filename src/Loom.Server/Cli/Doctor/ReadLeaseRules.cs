@@ -1,0 +1,106 @@
+using System.Globalization;
+using Loom.Store.Inspection;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>Whether the clocks keep what read leases assume (G2), and whether leases suit the load of the last minute.</summary>
+internal static class ReadLeaseRules
+{
+    /// <summary>Of each clock. So two clocks that differ by more than twice this are not both within it.</summary>
+    private const double RatedErrorPercent = 1;
+
+    private const double FarMilliseconds = 5;
+    private const double ManyPerSecond = 10;
+    private const double ReadsForEachWrite = 5;
+    private const double WritesForEachRead = 10;
+
+    /// <summary>A member that has just started has counted too little.</summary>
+    private const double ShortestSeconds = 10;
+
+    public static IEnumerable<Finding> Of(ClusterView cluster)
+    {
+        bool areOn = cluster.Examined.Any(one => one.Facts.Status.ReadLeaseMilliseconds > 0);
+        return
+        [
+            .. cluster.Members.Select(member => Clock(member, cluster, areOn)).OfType<Finding>(),
+            .. OfLoad(cluster, areOn),
+        ];
+    }
+
+    /// <summary>One wrong clock differs from all others, and each right one only from that one.</summary>
+    private static Finding? Clock(ExaminedMember member, ClusterView cluster, bool areOn)
+    {
+        LinkReport[] measured =
+        [
+            .. cluster
+                .Examined.Select(other => other.LinkTo(member))
+                .OfType<LinkReport>()
+                .Where(link => link.ClockFasterPercent is not null),
+        ];
+        LinkReport[] off = [.. measured.Where(link => AtLeast(link) > RatedErrorPercent)];
+        if (2 * off.Length <= measured.Length)
+        {
+            return null;
+        }
+
+        LinkReport least = off.MinBy(AtLeast)!;
+        double faster = least.ClockFasterPercent!.Value;
+        string seen =
+            $"The clock of {member.Name} runs {Number(Math.Abs(faster))} % {(faster > 0 ? "faster" : "slower")} than that of {Words.Count(off.Length, "other member")}.";
+        return areOn
+            ? Checks.ClockRate.CriticalIf(AtLeast(least) > 2 * RatedErrorPercent, seen, member.Name)
+            : Checks.ClockRate.Note(seen, member.Name);
+    }
+
+    private static double AtLeast(LinkReport link) =>
+        Math.Abs(link.ClockFasterPercent!.Value) - link.ClockFasterErrorPercent;
+
+    private static IEnumerable<Finding> OfLoad(ClusterView cluster, bool areOn)
+    {
+        Examined? leader = cluster
+            .Examined.Where(one => one.Facts.Status.Role == "leader")
+            .MaxBy(one => one.Facts.Status.Term);
+        if (leader is not { Facts.Load: { Seconds: >= ShortestSeconds } load })
+        {
+            return [];
+        }
+
+        double writes = load.Writes / load.Seconds;
+        Reader[] far =
+        [
+            .. from one in cluster.Examined
+            let own = one.Facts.Load
+            let trip = one.LinkTo(leader.Member)?.RoundTripMilliseconds ?? 0
+            where trip >= FarMilliseconds && own.Seconds >= ShortestSeconds
+            select new Reader(one, trip, (own.LocalReads + own.LeaderReads) / own.Seconds),
+        ];
+        return areOn ? Costly(far, writes) : WouldHelp([.. far.Where(reader => reader.Reads > 0)], writes);
+    }
+
+    private static IEnumerable<Finding> WouldHelp(Reader[] far, double writes)
+    {
+        double reads = far.Sum(reader => reader.Reads);
+        if (reads >= ManyPerSecond && reads >= ReadsForEachWrite * writes)
+        {
+            string[] names = [.. far.Select(reader => reader.Member.Name)];
+            yield return Checks.ReadLeasesWouldHelp.Note(
+                $"{Words.List(names)} made {Number(reads)} linearizable reads a second, up to {Words.Time(far.Max(reader => reader.Trip))} from the leader. The cluster had {Number(writes)} writes a second.",
+                names
+            );
+        }
+    }
+
+    private static IEnumerable<Finding> Costly(Reader[] far, double writes) =>
+        from reader in far
+        where reader.Member.Facts.Status.HoldsReadLease
+        where writes >= ManyPerSecond && writes >= WritesForEachRead * reader.Reads
+        select Checks.ReadLeaseCostly.Note(
+            $"{Number(writes)} writes a second wait for {reader.Member.Name}, {Words.Time(reader.Trip)} from the leader. It made {Number(reader.Reads)} linearizable reads a second.",
+            reader.Member.Name
+        );
+
+    private static string Number(double value) => value.ToString("0.#", CultureInfo.InvariantCulture);
+
+    /// <summary>A member, its round trip to the leader in ms, and its linearizable reads in a second.</summary>
+    private sealed record Reader(Examined Member, double Trip, double Reads);
+}

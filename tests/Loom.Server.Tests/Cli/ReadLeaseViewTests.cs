@@ -1,0 +1,127 @@
+using System.Text.Json;
+using Loom.Server.Tests.Doctor;
+using Loom.Store.Inspection;
+using Loom.TestNodes;
+using Loom.TestSupport;
+
+namespace Loom.Server.Tests.Cli;
+
+/// <summary>Goal: each tool shows the read lease of a far member. Method: only south1 reads, 200 ms from the others.</summary>
+[TestFixture]
+[Category(Tier.Slow)]
+internal sealed class ReadLeaseViewTests
+{
+    private const int South = 2;
+
+    private ServedCluster cluster = null!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        cluster = new();
+        for (int i = 0; i < ServedCluster.Count; i++)
+        {
+            string delays = i == South ? "east=200,west=200" : "south=200";
+            cluster.Start(i, "--election-timeout", "3s", "--read-leases", "--test-peer-delay", delays);
+        }
+
+        await cluster.ReadyAsync();
+    }
+
+    [TearDown]
+    public async Task StopAsync() => await cluster.DisposeAsync();
+
+    [Test]
+    public async Task Status_metrics_why_and_the_doctor_show_the_holder()
+    {
+        await UntilAsync("status", "Read leases (3s) are on, and no member holds one.\n");
+        await Wait.UntilAsync(() => LoomAsync("member transfer-leadership east1"), run => run.Code == 0);
+        await UntilAsync("put a 1", "OK");
+
+        JsonElement south = await Wait.UntilAsync(
+            async () =>
+            {
+                await ReadAsync();
+                JsonElement status = JsonElement.Parse((await UntilAsync("status -o json", "members")).Output);
+                return status
+                    .GetProperty("members")
+                    .EnumerateArray()
+                    .Single(m => $"{m.GetProperty("name")}" == "south1");
+            },
+            member =>
+                member.GetProperty("holds_read_lease").GetBoolean()
+                && member.TryGetProperty("local_reads_last_minute", out JsonElement local)
+                && local.GetInt64() > 0
+        );
+        Assert.That(south.TryGetProperty("leader_reads_last_minute", out _));
+        await UntilReadAsync("status", "Read leases (3s) are held by south1.\n", " on south1.\n");
+
+        await UntilMetricsAsync(0, "\nloom_raft_holds_read_lease 0\n", "\nloom_raft_peer_holds_read_lease{peer=");
+        string metrics = await UntilMetricsAsync(South, "\nloom_raft_holds_read_lease 1\n");
+        Assert.That(metrics, Does.Match(@"\nloom_store_linearizable_reads_total\{path=""lease""\} [1-9]"));
+        Assert.That(metrics, Does.Match(@"\nloom_store_linearizable_reads_total\{path=""leader""\} [1-9]"));
+
+        // East and west are a quorum at once.
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await ReadAsync();
+                await LoomAsync("put a 2");
+                return await LoomAsync("why --limit 100");
+            },
+            why => why.Output.Contains("\tleaseholder\tsouth1\tA quorum had the write", StringComparison.Ordinal)
+        );
+
+        // All three have one clock. A rate needs the pings of ten seconds.
+        DoctorRun doctor = await Wait.UntilAsync(
+            async () =>
+            {
+                await ReadAsync();
+                return await DoctorRun.OfAsync("--endpoints", cluster.Endpoint(0), "--wait", "8s");
+            },
+            run =>
+                run.Examined == 3
+                && FactsOf(run, "south1") is { Status.HoldsReadLease: true, Load: { LocalReads: > 0, Writes: > 0 } }
+                && FactsOf(run, "east1").Links.All(link => Math.Abs(link.ClockFasterPercent ?? 100) < 1),
+            run => run.Run.ToString()
+        );
+        Assert.That(FactsOf(doctor, "east1").Status.ReadLeaseMilliseconds, Is.EqualTo(3000));
+    }
+
+    private static MemberReport FactsOf(DoctorRun run, string name) =>
+        run.Facts!.Members.Single(member => member.Name == name).Facts!;
+
+    private static bool Has(string output, string[] texts) =>
+        texts.All(text => output.Contains(text, StringComparison.Ordinal));
+
+    private Task<CommandRun> LoomAsync(string line, int member = 0) =>
+        CommandRun.OfAsync(["--endpoints", cluster.Endpoint(member), .. line.Split(' ')]);
+
+    private Task<CommandRun> ReadAsync() => LoomAsync("get a", South);
+
+    private Task<CommandRun> UntilAsync(string line, params string[] texts) =>
+        Wait.UntilAsync(() => LoomAsync(line), run => Has(run.Output, texts));
+
+    private Task<CommandRun> UntilReadAsync(string line, params string[] texts) =>
+        Wait.UntilAsync(
+            async () =>
+            {
+                await ReadAsync();
+                return await LoomAsync(line);
+            },
+            run => Has(run.Output, texts)
+        );
+
+    private async Task<string> UntilMetricsAsync(int member, params string[] texts)
+    {
+        using HttpClient http = new();
+        return await Wait.UntilAsync(
+            async () =>
+            {
+                await ReadAsync();
+                return await http.GetStringAsync(new Uri($"{cluster.ClientUrl(member)}/metrics"));
+            },
+            text => Has(text, texts)
+        );
+    }
+}
