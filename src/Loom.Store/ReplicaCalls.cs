@@ -29,6 +29,13 @@ internal static class ReplicaCalls
         }
     }
 
+    /// <summary>Whether users are enabled, by the leader's word. Each start asks this, so it takes no read lease.</summary>
+    public static async ValueTask<bool> HasUsersAsync(this ILoomReplica store, CancellationToken cancellationToken)
+    {
+        await store.ConfirmAsync(cancellationToken).ConfigureAwait(false);
+        return ((LoomStore)store).Replica.Machine.Serving.Auth.State.IsEnabled;
+    }
+
     /// <summary>
     /// A read inside a synchronous function of the caller, such as an update. A store that is no replica blocks the
     /// thread until its response is there.

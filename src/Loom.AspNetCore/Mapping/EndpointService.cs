@@ -93,8 +93,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
         {
             try
             {
-                await store.ReadBarrierAsync(stop).ConfigureAwait(false);
-                return (await store.Auth.StatusAsync(stop).ConfigureAwait(false)).IsEnabled;
+                return await store.HasUsersAsync(stop).ConfigureAwait(false);
             }
             catch (LoomException)
             {

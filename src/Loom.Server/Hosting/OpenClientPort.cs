@@ -18,8 +18,7 @@ internal static class OpenClientPort
     {
         try
         {
-            AuthStatus users = await store.Auth.StatusAsync(cancellationToken);
-            return Warning(settings.ListenClientUrls, settings.ClientTls, users.IsEnabled);
+            return Warning(settings.ListenClientUrls, settings.ClientTls, await store.HasUsersAsync(cancellationToken));
         }
         catch (LoomException)
         {

@@ -124,11 +124,14 @@ internal sealed class CallerAccess
         return Replica.ProposeAsync(command, cancellationToken);
     }
 
-    /// <summary>Waits until all that was committed before is applied here. The caller is not checked.</summary>
+    /// <summary>
+    /// Waits until all that was committed before is applied here. The caller is not checked. It is for rare calls, so it
+    /// takes no read lease.
+    /// </summary>
     public ValueTask BarrierAsync(CancellationToken cancellationToken)
     {
         ThrowIfDisposed();
-        return Replica.WaitAsync(ReadConsistency.Linearizable, cancellationToken);
+        return Replica.ConfirmAsync(cancellationToken);
     }
 
     /// <summary>

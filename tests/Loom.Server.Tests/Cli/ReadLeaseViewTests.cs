@@ -34,7 +34,8 @@ internal sealed class ReadLeaseViewTests
     [Test]
     public async Task Status_metrics_why_and_the_doctor_show_the_holder()
     {
-        await UntilAsync("status", "Read leases (3s) are on, and no member holds one.\n");
+        // Neither a start nor a call of an operator takes a lease.
+        Assert.That((await UntilAsync("status", "Read leases (3s)")).Output, Does.Contain("no member holds one.\n"));
         await Wait.UntilAsync(() => LoomAsync("member transfer-leadership east1"), run => run.Code == 0);
         await UntilAsync("put a 1", "OK");
 
@@ -56,7 +57,8 @@ internal sealed class ReadLeaseViewTests
         Assert.That(south.TryGetProperty("leader_reads_last_minute", out _));
         await UntilReadAsync("status", "Read leases (3s) are held by south1.\n", " on south1.\n");
 
-        await UntilMetricsAsync(0, "\nloom_raft_holds_read_lease 0\n", "\nloom_raft_peer_holds_read_lease{peer=");
+        string east = await UntilMetricsAsync(0, "\nloom_raft_peer_holds_read_lease{peer=");
+        Assert.That(east, Does.Contain("\nloom_raft_holds_read_lease 0\n").And.Contain("{path=\"leader\"} 0\n"));
         string metrics = await UntilMetricsAsync(South, "\nloom_raft_holds_read_lease 1\n");
         Assert.That(metrics, Does.Match(@"\nloom_store_linearizable_reads_total\{path=""lease""\} [1-9]"));
         Assert.That(metrics, Does.Match(@"\nloom_store_linearizable_reads_total\{path=""leader""\} [1-9]"));
