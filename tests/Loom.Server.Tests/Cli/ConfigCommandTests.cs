@@ -1,6 +1,5 @@
 using Loom.TestNodes;
 using Loom.TestSupport;
-using NUnit.Framework;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Store.Locks;
 using Loom.Store.Model;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
