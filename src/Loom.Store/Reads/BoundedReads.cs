@@ -38,8 +38,8 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
         long now = clock.GetTimestamp();
         KeepFresh(maxAge, now);
 
-        // This clock may be slow by 1 % (G2).
-        return AgeAt(now) is { } age && age + (age / 50) <= maxAge
+        // This clock may be slow by 10 % (G2).
+        return AgeAt(now) is { } age && age + (age / 8) <= maxAge
             ? ValueTask.CompletedTask
             : AskAsync(maxAge, cancellationToken);
     }

@@ -84,8 +84,8 @@ internal readonly struct ReadScope
     }
 
     /// <summary>
-    /// A command that is not named here affects each read. The end of a lease deletes keys that its entry does not name.
-    /// A change of rights or a compaction may turn a result into a refusal.
+    /// The end of a lease deletes keys that its entry does not name. A change of rights, an alarm or a compaction may
+    /// turn a result into a refusal. So these affect each read.
     /// </summary>
     private static KeyRange[] WrittenBy(Command command) =>
         command switch
@@ -97,7 +97,9 @@ internal readonly struct ReadScope
                 ? few
                 : AllKeys,
             LeaseGrantCommand or LeaseRenewCommand or LeaseExpireCommand { Ids.Count: 0 } or AuditNoteCommand => [],
-            _ => AllKeys,
+            LeaseRevokeCommand or LeaseExpireCommand or CompactCommand or AlarmCommand => AllKeys,
+            AuthCommand or AuthenticateCommand or TokenUseCommand => AllKeys,
+            _ => throw new ArgumentException($"unknown command {command}", nameof(command)),
         };
 
     /// <summary>Which branch runs is not known before the entry is applied.</summary>
@@ -116,7 +118,7 @@ internal readonly struct ReadScope
                         DeleteOperation delete => [delete.Range],
                         NestedOperation nested => WrittenBy(nested.Transaction),
                         RangeOperation => [],
-                        _ => AllKeys,
+                        _ => throw new ArgumentException($"unknown operation {operation}", nameof(transaction)),
                     }
                 );
 

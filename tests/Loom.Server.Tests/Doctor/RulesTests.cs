@@ -50,7 +50,7 @@ internal sealed class RulesTests
         ("offset that the round trip explains", p => p.MoveClock("b", 1500, error: 600), ""),
         ("rate that the round trip explains", p => p.WithLeases().SpeedClock("b", 1.5, error: 0.5), ""),
         ("clock fast", p => p.WithLeases().SpeedClock("b", 1.3), "Warning clock-rate b"),
-        ("clock of the leader very slow", p => p.WithLeases().SpeedClock("a", -2.3), "Critical clock-rate a"),
+        ("clock of the leader very slow", p => p.WithLeases().SpeedClock("a", -10.3), "Critical clock-rate a"),
         ("clock fast without leases", p => p.SpeedClock("b", 8), "Note clock-rate b"),
         ("one member measures a wrong rate", p => p.WithLeases().Link("a", "b").ClockFasterPercent = 5, ""),
         ("many far reads", p => p.WithLoad("b", reads: 10, writes: 2), "Note read-leases-would-help b"),

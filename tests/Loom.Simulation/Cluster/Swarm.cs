@@ -213,7 +213,7 @@ internal sealed record Swarm
             ReadLeaseIdleDurations = random.Pick([1, 3, 30, 30]),
             TransferEvery = TransferEvery > 0 ? TransferEvery : Rate(random, 0.3, 4, 20, ElectionTimeout),
             ReadLeaseFaultEvery = Rate(random, 0.7, 3, 10, ElectionTimeout),
-            ClockSkew = 0.01,
+            ClockSkew = 0.1,
         };
 
     private static Swarm DrawFaults(ulong seed, SimRandom random)

@@ -64,6 +64,8 @@ internal sealed partial class EachKindTests
         byte[] payload = CommandWriter.Encode(command);
         Assert.That(CommandReader.Decode(payload), Is.TypeOf(command.GetType()));
         Assert.That(RecordSpace.Of(payload), Is.GreaterThanOrEqualTo(0));
+        Raft.Model.ReadLease lease = new(1, long.MaxValue, 1, 0, new(1, isCommand: true, payload, null));
+        Assert.That(() => new Store.Reads.ReadScope(KeyRange.All).IndexBy(lease), Throws.Nothing);
         ProposalResult applied = await node.ProposeAsync(payload);
         Assert.That(applied.Index, Is.EqualTo(1));
     }

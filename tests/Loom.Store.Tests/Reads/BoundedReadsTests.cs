@@ -23,7 +23,7 @@ public sealed class BoundedReadsTests
         Assert.That(first.IsCompleted, Is.False, "a new replica cannot vouch for any age");
 
         barrier = new TaskCompletionSource().Task;
-        time.Advance(TimeSpan.FromSeconds(9));
+        time.Advance(TimeSpan.FromSeconds(8));
         response.SetResult();
         await first;
         time.Advance(TimeSpan.FromSeconds(0.8));

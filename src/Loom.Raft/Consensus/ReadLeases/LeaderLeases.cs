@@ -6,8 +6,8 @@ namespace Loom.Raft.Consensus.ReadLeases;
 /// </summary>
 internal sealed class LeaderLeases(CoreState state, LeaderLog log, LeaderPromises promises)
 {
-    /// <summary>The margin is this part of the duration: four times the rated error of a clock's rate, 1 %.</summary>
-    private const int MarginDivisor = 25;
+    /// <summary>The margin is this part of the duration: twice the rated error of a clock's rate, 10 % (G2).</summary>
+    private const int MarginDivisor = 5;
 
     private readonly List<GrantedLease> granted = [];
 

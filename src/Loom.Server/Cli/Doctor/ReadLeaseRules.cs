@@ -6,8 +6,10 @@ namespace Loom.Server.Cli.Doctor;
 /// <summary>Whether the clocks keep what read leases assume (G2), and whether leases suit the load of the last minute.</summary>
 internal static class ReadLeaseRules
 {
-    /// <summary>Of each clock. So two clocks that differ by more than twice this are not both within it.</summary>
-    private const double RatedErrorPercent = 1;
+    private const double RatedErrorPercent = 10;
+
+    /// <summary>A healthy clock is far below this, so the operator hears of a fault before it is dangerous.</summary>
+    private const double UnusualPercent = 1;
 
     private const double FarMilliseconds = 5;
     private const double ManyPerSecond = 10;
@@ -37,7 +39,7 @@ internal static class ReadLeaseRules
                 .OfType<LinkReport>()
                 .Where(link => link.ClockFasterPercent is not null),
         ];
-        LinkReport[] off = [.. measured.Where(link => AtLeast(link) > RatedErrorPercent)];
+        LinkReport[] off = [.. measured.Where(link => AtLeast(link) > UnusualPercent)];
         if (2 * off.Length <= measured.Length)
         {
             return null;
@@ -48,7 +50,7 @@ internal static class ReadLeaseRules
         string seen =
             $"The clock of {member.Name} runs {Number(Math.Abs(faster))} % {(faster > 0 ? "faster" : "slower")} than that of {Words.Count(off.Length, "other member")}.";
         return areOn
-            ? Checks.ClockRate.CriticalIf(AtLeast(least) > 2 * RatedErrorPercent, seen, member.Name)
+            ? Checks.ClockRate.CriticalIf(AtLeast(least) > RatedErrorPercent, seen, member.Name)
             : Checks.ClockRate.Note(seen, member.Name);
     }
 
