@@ -166,6 +166,24 @@ public sealed class ReadLeaseTests
     }
 
     [Test]
+    public void A_promise_counts_from_the_round_and_not_from_its_late_response()
+    {
+        Hold(leader);
+        cluster.Lose = (_, _, sent) =>
+        {
+            if (sent is Message { Kind: MessageKind.HeartbeatResponse } response)
+            {
+                cluster.Schedule(500 * ReplicaCluster.Millisecond, () => leader.Handle(new PeerMessage(response)));
+            }
+
+            return sent is Message { Kind: MessageKind.HeartbeatResponse };
+        };
+        cluster.Run(2 * Duration);
+        long left = (leader.Replica.Lease.Published!.Until - cluster.Now) / ReplicaCluster.Millisecond;
+        Assert.That(left, Is.InRange(1, (Duration * 4 / 5) - 500));
+    }
+
+    [Test]
     public void A_leader_that_has_stepped_down_keeps_its_promise()
     {
         Hold(standby);

@@ -4,7 +4,7 @@ using NUnit.Framework;
 
 namespace Loom.Simulation.Tests;
 
-/// <summary>Two rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
+/// <summary>Three rules of read leases matter only in orders that seeds rarely draw. Their unit tests must fail without them.</summary>
 internal sealed class ReadLeaseMutationTests
 {
     [TearDown]
@@ -18,6 +18,12 @@ internal sealed class ReadLeaseMutationTests
     public void A_lease_that_outlives_its_configuration_is_caught() =>
         RequireCaught("G5-lease-outlives-configuration", tests =>
             tests.A_configuration_commits_only_after_the_lease_of_a_holder_that_misses_the_recall()
+        );
+
+    [Test]
+    public void A_promise_that_counts_from_its_response_is_caught() =>
+        RequireCaught("G2-promise-counts-from-response", tests =>
+            tests.A_promise_counts_from_the_round_and_not_from_its_late_response()
         );
 
     private static void RequireCaught(string mutation, Action<ReadLeaseTests> test)
