@@ -32,8 +32,13 @@ internal static class ReplicaCalls
     /// <summary>Whether users are enabled, by the leader's word. Each start asks this, so it takes no read lease.</summary>
     public static async ValueTask<bool> HasUsersAsync(this ILoomReplica store, CancellationToken cancellationToken)
     {
-        await store.ConfirmAsync(cancellationToken).ConfigureAwait(false);
-        return ((LoomStore)store).Replica.Machine.Serving.Auth.State.IsEnabled;
+        if (store is not LoomStore own)
+        {
+            return (await store.Auth.StatusAsync(cancellationToken).ConfigureAwait(false)).IsEnabled;
+        }
+
+        await own.ConfirmAsync(cancellationToken).ConfigureAwait(false);
+        return own.Replica.Machine.Serving.Auth.State.IsEnabled;
     }
 
     /// <summary>
