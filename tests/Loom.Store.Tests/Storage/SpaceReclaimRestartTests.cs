@@ -109,7 +109,11 @@ internal sealed class SpaceReclaimRestartTests
                     copies.Add((copy, []));
                 }
             };
-            machine.Checkpoint();
+            lock (checkpointing)
+            {
+                machine.Checkpoint();
+            }
+
             long end = machine.Records.BeginAddress + (20 << 20);
             Assert.That(
                 () => SettledBegin(machine, always: true),
