@@ -15,7 +15,8 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
     /// <summary>A member has its lease after a few heartbeats. The reads of this time are not counted.</summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromMilliseconds(700);
 
-    private const int Reads = 11;
+    /// <summary>On loopback that is hundreds of reads, so a pause of a busy machine does not move the median.</summary>
+    private static readonly TimeSpan Counted = TimeSpan.FromMilliseconds(800);
 
     public async Task<IReadOnlyList<ReadTime>> RunAsync(bool hasWan, CancellationToken token)
     {
@@ -47,7 +48,7 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
         RangeRequest read = new() { Key = ByteString.CopyFromUtf8("greeting") };
         List<double> times = [];
         long began = Stopwatch.GetTimestamp();
-        while (times.Count < Reads)
+        while (times.Count == 0 || Stopwatch.GetElapsedTime(began) < WarmUp + Counted)
         {
             long sent = Stopwatch.GetTimestamp();
             await RetryAsync(() => client.RangeAsync(read, cancellationToken: token).ResponseAsync, token);
@@ -55,11 +56,9 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
             {
                 times.Add(Stopwatch.GetElapsedTime(sent).TotalMilliseconds);
             }
-
-            await Task.Delay(5, token);
         }
 
-        return times.Order().ElementAt(Reads / 2);
+        return times.Order().ElementAt(times.Count / 2);
     }
 
     /// <summary>A new cluster may still elect a leader, or write its first settings.</summary>
