@@ -183,7 +183,7 @@ public sealed class FullDiskTests
         );
         await load.StopAsync();
         await CheckAsync(cluster, load);
-        Assert.That(cluster.Members.Select(node => node.Life), Is.All.EqualTo(1), "nobody was started again");
+        Assert.That(cluster.Members.Select(node => node.Life), Is.All.EqualTo(1), "no node restarted");
     }
 
     /// <summary>

@@ -236,7 +236,7 @@ internal sealed class RestoreCommandTests
                     "east1 was restored from a backup and south1 was not; restore all members of one cluster from the same file, with the same options"
                 );
             await Task.Delay(2000);
-            Assert.That(cluster.Members.Select(member => member.Error), Has.None.Contains("ready:"), "nobody serves");
+            Assert.That(cluster.Members.Select(member => member.Error), Has.None.Contains("ready:"), "no node serves");
         }
     }
 
