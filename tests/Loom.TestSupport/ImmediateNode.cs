@@ -71,6 +71,12 @@ internal sealed class ImmediateNode : IRaftNode
     /// <summary>The read lease that a test has given it. A read that must wait by it is a barrier.</summary>
     public ReadLease? Lease { get; set; }
 
+    /// <summary>Gets the payload of each proposal that was applied.</summary>
+    public Action<ReadOnlyMemory<byte>>? Applied { get; set; }
+
+    /// <summary>Gets the index that a read waits for; a barrier waits for all. With it, a wait by a lease is no barrier.</summary>
+    public Action<long>? Awaited { get; set; }
+
     /// <summary>How many proposals were applied.</summary>
     public long Proposals => Volatile.Read(ref index);
 
@@ -167,6 +173,7 @@ internal sealed class ImmediateNode : IRaftNode
             entry[0] = new CommittedEntry(index, 2, lastStamp = Stamp, EntryKind.Command, payload, WantsResult: true);
             machine.ApplyBatch(entry, result);
             applyHash = unchecked((applyHash * 31) + result[0].Hash);
+            Applied?.Invoke(payload);
             if (LostResponse?.Invoke() is { } lost)
             {
                 throw lost;
@@ -182,11 +189,19 @@ internal sealed class ImmediateNode : IRaftNode
     public ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        Awaited?.Invoke(long.MaxValue);
         lock (gate)
         {
             ThrowIfInvalid(write: false);
             return new ValueTask<long>(index);
         }
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<long> WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken)
+    {
+        Awaited?.Invoke(index);
+        return Awaited is null ? ReadIndexAsync(cancellationToken) : new(index);
     }
 
     /// <inheritdoc/>

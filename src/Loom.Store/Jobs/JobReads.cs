@@ -70,7 +70,8 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         long revision = 0;
         if (state is null or JobState.Waiting or JobState.Running)
         {
-            await foreach (RangeResult page in PagesAsync(keys.Open.All, revision, token).ConfigureAwait(false))
+            KeyRange[] later = state is null ? [keys.Claim.All, keys.Ended.All] : [keys.Claim.All];
+            await foreach (RangeResult page in PagesAsync(keys.Open.All, revision, token, later).ConfigureAwait(false))
             {
                 revision = revision == 0 ? page.Revision.Number : revision;
                 HashSet<string?> claimed = await ClaimedAsync(page.Pairs, revision, token).ConfigureAwait(false);
@@ -101,10 +102,15 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     }
 
     /// <summary>A range in pages, all at the given revision or at that of the first page. There is at least one.</summary>
+    /// <param name="range">The keys of all pages.</param>
+    /// <param name="revision">0: the newest.</param>
+    /// <param name="token">Stops the reading.</param>
+    /// <param name="later">Other keys that the caller reads at the revision of the first page.</param>
     public async IAsyncEnumerable<RangeResult> PagesAsync(
         KeyRange range,
         long revision,
-        [EnumeratorCancellation] CancellationToken token
+        [EnumeratorCancellation] CancellationToken token,
+        params KeyRange[] later
     )
     {
         while (true)
@@ -112,7 +118,8 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
             RangeResult page = await RangeAsync(
                     run,
                     new RangeQuery(range) { Limit = PageSize, Revision = new Revision(revision) },
-                    token
+                    token,
+                    revision == 0 ? later : []
                 )
                 .ConfigureAwait(false);
             yield return page;
@@ -129,10 +136,16 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     private static async ValueTask<RangeResult> RangeAsync(
         TransactionRunner run,
         RangeQuery query,
-        CancellationToken token
+        CancellationToken token,
+        params KeyRange[] later
     )
     {
-        TransactionResult read = await run(new Transaction([], [new RangeOperation(query)], []), token)
+        // The second branch never runs. But a read by a lease also waits for the writes to its keys (G7).
+        Operation[] awaited =
+        [
+            .. later.Select(range => new RangeOperation(new RangeQuery(range) { CountOnly = true })),
+        ];
+        TransactionResult read = await run(new Transaction([], [new RangeOperation(query)], awaited), token)
             .ConfigureAwait(false);
         return (RangeResult)read.Results[0] with { Revision = read.Revision };
     }

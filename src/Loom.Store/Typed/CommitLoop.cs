@@ -49,9 +49,9 @@ internal static class CommitLoop
                 }
             }
 
+            Transaction transaction = commit.ToTransaction();
             try
             {
-                Transaction transaction = commit.ToTransaction();
                 TransactionResult result = send is null
                     ? await store.TransactAsync(transaction, null, ct).ConfigureAwait(false)
                     : await send(transaction, ct).ConfigureAwait(false);
@@ -68,7 +68,13 @@ internal static class CommitLoop
                 }
             }
 
-            // The response came when this replica had applied the attempt, and so all that was acknowledged before.
+            // A read by a lease has waited only for its own keys, and the next run may read others (G7).
+            if (transaction.IsReadOnly && !attempts.IsFresh)
+            {
+                await attempts.RefreshAsync().ConfigureAwait(false);
+            }
+
+            // A write's response came when this replica had applied it, and so all that was acknowledged before.
             attempts.IsFresh = true;
             await attempts.LoseAsync(commit.Subject).ConfigureAwait(false);
         }

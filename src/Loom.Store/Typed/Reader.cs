@@ -25,4 +25,17 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
     /// <inheritdoc cref="GetAsync"/>
     public ValueTask<RangeResult> RangeAsync(RangeQuery query, ReadConsistency consistency, CancellationToken ct) =>
         Run is null ? Store.RangeAsync(query, consistency, ct) : new(Range(query));
+
+    /// <summary>
+    /// The consistency for a read whose revision must be as fresh for all these keys (G7). A decorator may change keys,
+    /// and cannot see a scope. So there a barrier waits for all keys.
+    /// </summary>
+    public async ValueTask<ReadConsistency> CoverAsync(
+        ReadConsistency consistency,
+        KeyRange[] scope,
+        CancellationToken ct
+    ) =>
+        !consistency.IsLinearizable || Run is not null ? consistency
+        : Store is LoomStore ? consistency with { Scope = scope }
+        : ReadConsistency.AtLeast(await Store.ReadBarrierAsync(ct).ConfigureAwait(false));
 }

@@ -20,12 +20,12 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
     /// <summary>Waits until this replica may respond, and returns the revision to read.</summary>
     public async ValueTask<Revision> PinAsync(CancellationToken ct)
     {
+        ReadConsistency consistency =
+            At.Number > 0
+                ? ReadConsistency.AtLeast(At)
+                : await Reader.CoverAsync(Consistency, Scope, ct).ConfigureAwait(false);
         RangeResult now = await Reader
-            .RangeAsync(
-                new RangeQuery(KeyRange.Single(Range.Start)) { CountOnly = true },
-                At.Number > 0 ? ReadConsistency.AtLeast(At) : Consistency with { Scope = Scope },
-                ct
-            )
+            .RangeAsync(new RangeQuery(KeyRange.Single(Range.Start)) { CountOnly = true }, consistency, ct)
             .ConfigureAwait(false);
         return At.Number > 0 ? At : now.Revision;
     }
