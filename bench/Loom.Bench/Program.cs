@@ -53,6 +53,11 @@ internal static class Program
             Description = "Where results go, without extension",
             DefaultValueFactory = _ => "",
         };
+        Option<string> roundTrips = new("--rtt")
+        {
+            Description = "ms east-west,west-south,east-south",
+            DefaultValueFactory = _ => "20,40,80",
+        };
         Option<string> root = new("--root")
         {
             Description = "Directory for data of the clusters (a real disk)",
@@ -130,12 +135,17 @@ internal static class Program
                 "writes and linearizable reads with round trips between datacenters, with read leases and without",
                 output,
                 root,
-                new Option<string>("--rtt")
-                {
-                    Description = "ms east-west,west-south,east-south",
-                    DefaultValueFactory = _ => "20,40,80",
-                },
+                roundTrips,
                 (rtt, o, r, token) => WanRun.RunAsync(Numbers(rtt), r, Output(o, "wan"), commandLine, token)
+            ),
+            Simple(
+                "wan-links",
+                "the last part of wan alone: the packets of reads, and the pause of writes when a member is cut off",
+                output,
+                root,
+                roundTrips,
+                (rtt, o, r, token) =>
+                    WanLinksRun.RunAsync(new Links(Numbers(rtt)), r, Output(o, "wan-links"), commandLine, token)
             ),
             Simple(
                 "state",

@@ -6,7 +6,7 @@ internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
     public override string Name => "etcd 3.4 gRPC";
 
     /// <summary>The relays through which the members reach each other; null: they are connected directly.</summary>
-    public Wan.EtcdLinks? Links { get; init; }
+    public Wan.PeerRelays? Relays { get; init; }
 
     protected override (string File, IEnumerable<string> Arguments) Command(
         int index,
@@ -15,8 +15,8 @@ internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
         string directory
     )
     {
-        Links?.Forward(index, peerPorts[index]);
-        int[] advertised = Links?.Ports ?? peerPorts;
+        Relays?.Forward(index, peerPorts[index]);
+        int[] advertised = Relays?.Ports ?? peerPorts;
         string cluster = string.Join(',', advertised.Select((p, i) => $"n{i + 1}=http://127.0.0.1:{p}"));
         return (
             "etcd",

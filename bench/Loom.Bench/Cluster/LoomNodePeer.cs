@@ -19,6 +19,9 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
     /// <summary>What tables call it.</summary>
     public string Title { get; init; } = "Loom gRPC";
 
+    /// <summary>The relays through which three members reach each other; null: they are connected directly.</summary>
+    public Wan.PeerRelays? Relays { get; init; }
+
     public override string Name => Title;
 
     protected override int Count => WithStandbys ? 2 * Datacenters.Length : Datacenters.Length;
@@ -32,9 +35,11 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
         string directory
     )
     {
+        Relays?.Forward(index, peerPorts[index]);
+        int[] advertised = Relays?.Ports ?? peerPorts;
         string cluster = string.Join(
             ',',
-            peerPorts.Select(
+            advertised.Select(
                 (p, i) => $"n{i + 1}@{DatacenterOf(i)}{(i < Datacenters.Length ? "" : "/standby")}=http://127.0.0.1:{p}"
             )
         );
@@ -54,7 +59,7 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
             "--listen-peer-urls",
             $"http://127.0.0.1:{peerPorts[index]}",
             "--initial-advertise-peer-urls",
-            $"http://127.0.0.1:{peerPorts[index]}",
+            $"http://127.0.0.1:{advertised[index]}",
             "--initial-cluster",
             cluster,
             .. extra ?? [],

@@ -21,12 +21,23 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
 
     private LoomStore Far => stores[links.Farthest];
 
-    public static async Task<LibraryReads> OpenAsync(string root, Links links, bool leases, CancellationToken token)
+    public static async Task<LibraryReads> OpenAsync(
+        string root,
+        Links links,
+        bool leases,
+        CancellationToken token,
+        PeerRelays? relays = null
+    )
     {
         int[] ports = Ports.Free(3);
+        for (int i = 0; i < ports.Length; i++)
+        {
+            relays?.Forward(i, ports[i]);
+        }
+
         InitialMember[] members =
         [
-            .. ports.Select(
+            .. (relays?.Ports ?? ports).Select(
                 (port, i) =>
                     new InitialMember(
                         $"n{i}",
@@ -47,6 +58,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
                                 Datacenter = member.Datacenter,
                                 DataDirectory = Path.Combine(root, member.Name),
                                 InitialCluster = members,
+                                ListenPeerUrls = [$"http://127.0.0.1:{ports[i]}"],
                                 ReadLeases = leases,
                                 PreferredDatacenters = [LoomNodePeer.DatacenterOf(Links.Leader)],
                                 TestPeerDelays = Enumerable
@@ -82,6 +94,10 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
 
         return (local.Mean, linearizable.Mean, linearizable.Waited);
     }
+
+    /// <summary>Gets in the farthest datacenter, without writes.</summary>
+    public Task<Samples> GetsAsync(int perSecond, double seconds) =>
+        Samples.AtRateAsync(perSecond, seconds, _ => Far.GetAsync(AnyKey()));
 
     /// <summary>Gets in the farthest datacenter, beside 1,000 puts a second at the leader to other keys.</summary>
     public async Task<Samples> BesideWritesAsync()

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
@@ -23,8 +24,7 @@ internal static class NodeReads
     public static async Task<(double First, double Later)> PauseAsync(
         LoomNodePeer peer,
         Links links,
-        int victim,
-        bool freezes,
+        Action fault,
         CancellationToken token
     )
     {
@@ -34,16 +34,9 @@ internal static class NodeReads
         Task reading = Task.WhenAll(peer.Endpoints.Select(endpoint => ReadAsync(endpoint, stop.Token)));
         await using SteadyWriter writer = new(peer.Endpoints[links.Nearest]);
         await Task.Delay(2000, token);
+        await WaitForLeasesAsync(peer, token);
         _ = writer.Take();
-        if (freezes)
-        {
-            peer.Nodes[victim].Freeze(true);
-        }
-        else
-        {
-            peer.Nodes[victim].Kill();
-        }
-
+        fault();
         await Task.Delay(3500, token);
         double first = writer.Take().GapMilliseconds;
         await Task.Delay(2000, token);
@@ -51,6 +44,26 @@ internal static class NodeReads
         await stop.CancelAsync();
         await reading;
         return (first, later);
+    }
+
+    /// <summary>On a busy machine a member may lose its lease for being slow. Its loss would then pause no write.</summary>
+    private static async Task WaitForLeasesAsync(LoomNodePeer peer, CancellationToken token)
+    {
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began).TotalMinutes < 2; )
+        {
+            string[] metrics = await Task.WhenAll(
+                peer.Endpoints.Select(endpoint => http.GetStringAsync(new Uri($"{endpoint}/metrics"), token))
+            );
+            if (metrics.All(text => text.Contains("\nloom_raft_holds_read_lease 1\n", StringComparison.Ordinal)))
+            {
+                return;
+            }
+
+            await Task.Delay(500, token);
+        }
+
+        throw new InvalidOperationException("A member got no read lease. Run again on a quieter machine.");
     }
 
     private static async Task ReadAsync(string endpoint, CancellationToken stop)

@@ -6,12 +6,16 @@ namespace Loom.Bench.Wan;
 internal sealed class Samples
 {
     private readonly List<double> times = [];
-    private int waited;
+
+    public int Count => times.Count;
 
     public double Mean => times.Average();
 
-    /// <summary>The share of calls whose task was not complete at once.</summary>
-    public double Waited => waited / (double)times.Count;
+    /// <summary>The calls whose task was not complete at once.</summary>
+    public int Waits { get; private set; }
+
+    /// <summary>Their share of all calls.</summary>
+    public double Waited => Waits / (double)times.Count;
 
     public double Quantile(double share) => times.Order().ElementAt((int)(share * (times.Count - 1)));
 
@@ -25,7 +29,7 @@ internal sealed class Samples
         lock (times)
         {
             times.Add(microseconds);
-            waited += waits ? 1 : 0;
+            Waits += waits ? 1 : 0;
         }
     }
 

@@ -7,7 +7,7 @@ namespace Loom.Bench.Wan;
 /// <summary>Linearizable reads over a WAN, with read leases, without them and on etcd, and what the leases cost the writes.</summary>
 internal static class WanReadsRun
 {
-    private static readonly string[] WithLeases = ["--read-leases"];
+    public static readonly string[] WithLeases = ["--read-leases"];
 
     public static async Task RunAsync(
         Links links,
@@ -50,7 +50,12 @@ internal static class WanReadsRun
                     links.Milliseconds,
                     WithLeases
                 );
-                (double first, double later) = await NodeReads.PauseAsync(peer, links, victim, freezes, token);
+                (double first, double later) = await NodeReads.PauseAsync(
+                    peer,
+                    links,
+                    freezes ? () => peer.Nodes[victim].Freeze(true) : () => peer.Nodes[victim].Kill(),
+                    token
+                );
                 Add($"| {who} is {(freezes ? "frozen" : "killed")} | {first:0} | {later:0} |");
             }
         }
@@ -127,10 +132,10 @@ internal static class WanReadsRun
         CancellationToken token
     )
     {
-        using EtcdLinks relays = new(links);
+        using PeerRelays relays = new(links);
         EtcdApiPeer[] peers =
         [
-            new EtcdPeer(Path.Combine(root, "etcd")) { Links = relays },
+            new EtcdPeer(Path.Combine(root, "etcd")) { Relays = relays },
             new LoomNodePeer(Path.Combine(root, "node-off"), links.Milliseconds) { Title = "Loom without leases" },
             new LoomNodePeer(Path.Combine(root, "node-on"), links.Milliseconds, WithLeases)
             {

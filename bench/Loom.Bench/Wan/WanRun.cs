@@ -22,7 +22,7 @@ internal static class WanRun
     {
         await WritesAsync(wan, root, output, commandLine, token);
         await WanReadsRun.RunAsync(new Links(wan), root, output + "-reads", commandLine, token);
-        return 0;
+        return await WanLinksRun.RunAsync(new Links(wan), root, output + "-links", commandLine, token);
     }
 
     private static async Task WritesAsync(
