@@ -1,5 +1,6 @@
 using Loom.Raft.Options;
 using Loom.Store;
+using Loom.Store.Options;
 using Microsoft.Extensions.Primitives;
 
 namespace Loom.AspNetCore.Etcd;
@@ -15,9 +16,6 @@ internal static class ReadMetadata
 
     /// <summary>"keys": a read by lease waits only for writes to its own keys (G7). "store", the default: for all (R3).</summary>
     public const string Scope = "loom-read-scope";
-
-    /// <summary>An error repeats so much of a wrong value. It travels in a header, which clients limit.</summary>
-    private const int MaxQuoted = 40;
 
     /// <exception cref="LoomException">A value is wrong, or is given twice.</exception>
     public static ReadConsistency Consistency(IHeaderDictionary headers, bool isSerializable)
@@ -44,6 +42,6 @@ internal static class ReadMetadata
     private static LoomException Wrong(string name, string value, string allowed) =>
         new(
             LoomErrorCode.InvalidRequest,
-            $"The metadata {name} is '{(value.Length > MaxQuoted ? value[..MaxQuoted] + "..." : value)}'. Nothing was applied. Write {allowed}."
+            $"The metadata {name} is {SettingText.Quoted(value)}. Nothing was applied. Write {allowed}."
         );
 }

@@ -27,6 +27,20 @@ internal static class OptionText
             : Count(value);
     }
 
+    /// <summary>With one digit behind the point, in powers of 1024.</summary>
+    public static string Size(long bytes)
+    {
+        string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
+        double size = bytes;
+        int unit = 0;
+        for (; size >= 1024 && unit < units.Length - 1; unit++)
+        {
+            size /= 1024;
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{size:0.#} {units[unit]}");
+    }
+
     /// <summary>In the largest unit that leaves a whole number: "10 min", "100 ms".</summary>
     public static string Duration(TimeSpan value)
     {

@@ -40,7 +40,7 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
                 ? "Once this change is committed, each acknowledged write lies in two datacenters, the earlier ones too."
             : QuorumSpread.SoleDatacenter(after) is { } sole
                 ? $"A write needs any majority of the voters. So {QuorumSpread.Risk(sole)}."
-            : "A write needs any majority of the voters. With today's voters it still lies in two datacenters.";
+            : "A write needs any majority of the voters. With the present voters it still lies in two datacenters.";
         RaftNodeStatus raft = before.Raft;
         return $"{where} {FurtherLosses.Sentence(after, raft.MissingVoters, noQuorum: false, raft.CutLinks)}";
     }
@@ -48,17 +48,17 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
     private string Quota(long quota)
     {
         long used = before.SizeInUseBytes;
+        (string clear, string left) = (OptionText.Size(SpaceTask.ClearBelow(quota)), OptionText.Size(quota - used));
         string dropped =
             $"History older than {QuotaHistory.KeptMilliseconds / 60_000} minutes is dropped for good. Younger history may go too, if jobs or leases have left much of it.";
         string follows =
             quota == 0 ? "Only the disks and the memory limit it."
-            : used >= quota
-                ? $"That is more than the quota. {dropped} Puts are refused until the state is below {SpaceTask.ClearBelow(quota)} bytes."
-            : used < SpaceTask.ClearBelow(quota) ? $"It may grow by {quota - used} bytes."
+            : used >= quota ? $"That fills the quota. {dropped} Puts are refused until the state is below {clear}."
+            : used < SpaceTask.ClearBelow(quota) ? $"It may grow by {left}."
             : before.Alarms.Any(alarm => alarm.Kind == AlarmKind.NoSpace)
-                ? $"That is near the quota. {dropped} Puts stay refused until the state is below {SpaceTask.ClearBelow(quota)} bytes."
-            : $"That is near the quota. {dropped} Puts are refused after {quota - used} more bytes.";
-        return $"The state has {used} bytes. {follows}";
+                ? $"That is near the quota. {dropped} Puts stay refused until the state is below {clear}."
+            : $"That is near the quota. {dropped} Puts are refused after {left} more.";
+        return $"The state has {OptionText.Size(used)}. {follows}";
     }
 
     private string History()
@@ -66,7 +66,7 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
         if (then.AutoCompactionPeriod > TimeSpan.Zero)
         {
             string period = GoDuration.Write(then.AutoCompactionPeriod);
-            return $"History older than {period} is compacted for good. After about {period}, that is all history before today's revision {before.Revision.Number}. {Compacted}";
+            return $"History older than {period} is compacted for good. After about {period}, that is all history before the present revision {before.Revision.Number}. {Compacted}";
         }
 
         long kept = then.AutoCompactionRevisions;

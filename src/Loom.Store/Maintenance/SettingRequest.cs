@@ -2,6 +2,7 @@ using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Options;
 using Loom.Store.Model;
+using Loom.Store.Options;
 
 namespace Loom.Store.Maintenance;
 
@@ -19,7 +20,8 @@ internal sealed class SettingRequest
         ArgumentNullException.ThrowIfNull(value);
         this.own = own;
         setting = SharedSetting.Named(name);
-        asked = setting.Parse(value) ?? throw Wrong($"This is no value of {name}", $"Use {setting.Values}");
+        asked = setting.Parse(value)
+            ?? throw Wrong($"{SettingText.Quoted(value)} is not a value of {name}", $"Use {setting.Values}");
     }
 
     /// <summary>What the leader is asked for.</summary>
@@ -85,6 +87,6 @@ internal sealed class SettingRequest
                 $"No member is in the datacenter {unknown}",
                 $"The members are in {string.Join(", ", places)}"
             )
-            : asked;
+            : string.Join(',', ClusterSettings.Names(asked).Distinct());
     }
 }

@@ -128,7 +128,7 @@ internal sealed record SharedSetting(
         All.FirstOrDefault(one => one.Name == name)
         ?? throw new LoomException(
             LoomErrorCode.InvalidRequest,
-            $"The cluster has no setting of this name. Nothing was changed. Its settings are: {string.Join(", ", All.Select(one => one.Name))}."
+            $"The cluster has no setting {SettingText.Quoted(name)}. Nothing was changed. Its settings are: {string.Join(", ", All.Select(one => one.Name))}."
         );
 
     /// <summary>The value that a member with these options goes by.</summary>

@@ -11,6 +11,8 @@ internal static class SettingText
 
     private const string Revisions = "-revisions";
 
+    private const int MaxQuoted = 40;
+
     // A hundred years: beyond it is a mistake.
     private const double LongestMilliseconds = 100 * 365.0 * 24 * 3_600_000;
 
@@ -66,6 +68,9 @@ internal static class SettingText
         TimeSpan? period = GoDuration.Parse(text, LongestMilliseconds);
         return period >= StoreOptionTable.AutoCompactionPeriod.Least ? (period.Value, 0) : null;
     }
+
+    /// <summary>A caller's text for an error. The error travels in a header, which clients limit.</summary>
+    public static string Quoted(string text) => text.Length > MaxQuoted ? $"'{text[..MaxQuoted]}...'" : $"'{text}'";
 
     private static long? Positive(string digits) =>
         long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out long number) && number > 0

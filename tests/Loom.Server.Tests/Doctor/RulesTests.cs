@@ -53,6 +53,7 @@ internal sealed class RulesTests
         ("clock of the leader very slow", p => p.WithLeases().SpeedClock("a", -10.3), "Critical clock-rate a"),
         ("clock fast without leases", p => p.SpeedClock("b", 8), "Note clock-rate b"),
         ("one member measures a wrong rate", p => p.WithLeases().Link("a", "b").ClockFasterPercent = 5, ""),
+        ("a right clock between two wrong ones", SpeedTwoClocks, "Warning clock-rate b; Warning clock-rate c"),
         ("many far reads", p => p.WithLoad("b", reads: 10, writes: 2), "Note read-leases-would-help b"),
         ("few far reads", p => p.WithLoad("b", reads: 9, writes: 0), ""),
         ("far reads beside many writes", p => p.WithLoad("b", reads: 99, writes: 20), ""),
@@ -61,6 +62,7 @@ internal sealed class RulesTests
         ("many reads just after a start", p => p.WithLoad("b", 1000, 0)["b"].Load = new(9, 0, 1000, 0), ""),
         ("many far reads by lease", p => p.WithLeases("b").WithLoad("b", reads: 1000, writes: 10), ""),
         ("a holder that seldom reads", p => p.WithLeases("b").WithLoad("b", 1, 10), "Note read-lease-costly b"),
+        ("a leader that has caught up", p => p.WithLeases("b").WithLoad("b", 0, 1)["a"].Load = new(60, 0, 0, 9000), ""),
         ("a holder that reads enough", p => p.WithLeases("b").WithLoad("b", reads: 2, writes: 19), ""),
         ("an idle holder beside few writes", p => p.WithLeases("b").WithLoad("b", reads: 0, writes: 9), ""),
         ("disk with room", p => p["b"].Disk!.FreeBytes = 576 * MiB, ""),
@@ -251,6 +253,12 @@ internal sealed class RulesTests
             Is.EqualTo(new[] { "datacenter-fatal" }),
             "that one is in the test of placement"
         );
+    }
+
+    private static void SpeedTwoClocks(Patient patient)
+    {
+        patient.WithLeases().SpeedClock("b", 3);
+        patient.SpeedClock("c", -3);
     }
 
     private static void KillTwo(Patient patient)

@@ -29,7 +29,7 @@ public sealed class ChangeSettingTests
 
         SettingChange tried = store.Cluster.PreviewSetting("quota", "102400");
         Assert.That((tried.Before, tried.After), Is.EqualTo(("2GiB", "100KiB")));
-        Assert.That(tried.Effect, Does.Contain("dropped for good").And.Contain("Puts are refused until"));
+        Assert.That(tried.Effect, Does.Contain("dropped for good").And.EndWith("until the state is below 90 KiB."));
         await store.PutAsync("other"u8.ToArray(), Key);
 
         await store.Cluster.ChangeSettingAsync("quota", "100KiB");
@@ -57,7 +57,7 @@ public sealed class ChangeSettingTests
             Does.StartWith("The 7 revisions before revision 8 are compacted for good")
         );
         SettingChange made = await store.Cluster.ChangeSettingAsync("history", "1s");
-        Assert.That(made.Effect, Does.Contain("all history before today's revision 11"));
+        Assert.That(made.Effect, Does.Contain("all history before the present revision 11"));
         await Wait.UntilAsync(() => store.Status.CompactRevision.Number == 11);
     }
 
@@ -74,6 +74,8 @@ public sealed class ChangeSettingTests
         await store.Cluster.ChangeSettingAsync("read-leases", "on");
         await store.PutAsync(Key, new byte[1 << 20]);
 
+        // The maintenance loop compares the options, at a time of its own.
+        await Wait.UntilAsync(() => warnings.Text.Contains("overrule", StringComparison.Ordinal));
         Assert.That(
             warnings.Text.Split('\n').Where(line => line.Contains("overrule", StringComparison.Ordinal)),
             Has.Exactly(1)
@@ -82,7 +84,7 @@ public sealed class ChangeSettingTests
         );
     }
 
-    [TestCase("quota", "0", "Use none, or bytes")]
+    [TestCase("quota", "0", "'0' is not a value of quota. Nothing was changed. Use none, or bytes")]
     [TestCase("quota", "9000000000TiB", "Use none, or bytes")]
     [TestCase("history", "24", "Use all, a duration")]
     [TestCase("history", "0-revisions", "Use all, a duration")]
@@ -91,7 +93,7 @@ public sealed class ChangeSettingTests
     [TestCase("autopilot-failover-delay", "10ms", "from 1s")]
     [TestCase("preferred-datacenters", "mars", "No member is in the datacenter mars")]
     [TestCase("placement-goal", "two-datacenters", "keeps placement-goal as it is: all voters stand in one")]
-    [TestCase("colour", "red", "Its settings are: read-leases,")]
+    [TestCase("colour", "red", "no setting 'colour'. Nothing was changed. Its settings are: read-leases,")]
     public async Task A_wrong_change_says_what_to_do_and_changes_nothing(string name, string value, string text)
     {
         await using LoomStore store = await OpenAsync();
@@ -125,12 +127,14 @@ public sealed class ChangeSettingTests
         for (int i = 0; i < 3; i++)
         {
             (string name, string value) = changes[i];
-            await cluster[i].Cluster.ChangeSettingAsync(name, value);
+            await ChangeAsync(cluster[i], name, value);
             Assert.That(Find(cluster[i], name), Is.EqualTo((value, true)));
             await Wait.UntilAsync(() => Enumerable.Range(0, 3).All(m => Find(cluster[m], name) == (value, true)));
         }
 
         Assert.That(cluster[0].Status.QuotaBytes, Is.EqualTo(3L << 30));
+        await ChangeAsync(cluster[0], "preferred-datacenters", "dc1, dc0,dc1");
+        Assert.That(Find(cluster[0], "preferred-datacenters"), Is.EqualTo(("dc1,dc0", true)));
     }
 
     [Test]
@@ -177,6 +181,24 @@ public sealed class ChangeSettingTests
         };
         Assert.That(new SurvivingVoters(b1, [b1]).OthersCanCommit, Is.EqualTo(mayLackWrites));
     }
+
+    /// <summary>On a busy machine, the cluster may be without a quorum for a moment, or miss a voter.</summary>
+    private static Task<LoomException?> ChangeAsync(LoomStore store, string name, string value) =>
+        Wait.UntilAsync(
+            async () =>
+            {
+                try
+                {
+                    await store.Cluster.ChangeSettingAsync(name, value);
+                    return null;
+                }
+                catch (LoomException failed) when (failed.IsTransient || failed is MembershipException)
+                {
+                    return failed;
+                }
+            },
+            failed => failed is null
+        );
 
     private static (string Value, bool IsShared) Find(LoomStore store, string name) =>
         store.Cluster.Settings.Where(one => one.Name == name).Select(one => (one.Value, one.IsShared)).Single();

@@ -141,7 +141,7 @@ internal sealed class ClusterTests : BrowserTest
         await Tab.GotoAsync(fleet.Url("east1") + "#/settings");
         await Button("Change quota").ClickAsync();
         await Dialog.GetByLabel("Value").FillAsync("much");
-        await TryAsync("This is no value of quota");
+        await TryAsync("'much' is not a value of quota");
         await Dialog.GetByLabel("Value").FillAsync("8GiB");
         await TryAsync("2GiB → 8GiB");
         Assert.That(fleet["east1"].Status.QuotaBytes, Is.EqualTo(2L << 30));

@@ -82,7 +82,7 @@ internal static class RestoreCommand
         {
             string old = string.Join(", ", report.OldSettings.Select(one => $"{one.Name} '{one.Value}'"));
             session.Note(
-                $"note: the old cluster had these settings: {old}. The new one takes its settings from the flags of its first start"
+                $"note: the old cluster had these settings: {old}. The new one takes its settings from the flags of its first start. To change one later, run: loom config set NAME VALUE"
             );
         }
     }

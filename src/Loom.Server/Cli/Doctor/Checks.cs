@@ -122,7 +122,7 @@ internal static class Checks
         "clock-rate",
         "A clock runs too fast or too slow",
         "Read leases assume that each clock's rate is within 10 percent of true time. This one differs from most others by more than 1 percent. Above 10 percent, a read by lease may be stale, and the finding is critical. Without read leases it is a note.",
-        "Limit how fast the time service corrects the clock. For chrony, set: maxslewrate 1000. Check the clock source of a virtual machine. Until then, run: loom config set read-leases off."
+        "Limit how fast the time service corrects the clock. For chrony, set: maxslewrate 1000. Check the clock source of a virtual machine. Until then, keep read leases off: loom config set read-leases off."
     );
 
     public static readonly Check ReadLeasesWouldHelp = Add(

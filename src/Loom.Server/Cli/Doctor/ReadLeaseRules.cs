@@ -39,7 +39,13 @@ internal static class ReadLeaseRules
                 .OfType<LinkReport>()
                 .Where(link => link.ClockFasterPercent is not null),
         ];
-        LinkReport[] off = [.. measured.Where(link => AtLeast(link) > UnusualPercent)];
+
+        // A right clock may lie between a fast one and a slow one. So only differences in one direction add up.
+        LinkReport[] off = measured
+            .Where(link => AtLeast(link) > UnusualPercent)
+            .GroupBy(link => link.ClockFasterPercent > 0, (_, links) => links.ToArray())
+            .MaxBy(links => links.Length)
+            ?? [];
         if (2 * off.Length <= measured.Length)
         {
             return null;
@@ -62,12 +68,20 @@ internal static class ReadLeaseRules
         Examined? leader = cluster
             .Examined.Where(one => one.Facts.Status.Role == "leader")
             .MaxBy(one => one.Facts.Status.Term);
-        if (leader is not { Facts.Load: { Seconds: >= ShortestSeconds } load })
+        double[] counted =
+        [
+            .. from one in cluster.Examined
+            let own = one.Facts.Load
+            where own.Seconds >= ShortestSeconds
+            select own.Writes / own.Seconds,
+        ];
+        if (leader is null || counted.Length == 0)
         {
             return [];
         }
 
-        double writes = load.Writes / load.Seconds;
+        // A member that has caught up counts old writes as new, and may lead by now. So the median counts.
+        double writes = counted.Order().ElementAt((counted.Length - 1) / 2);
         Reader[] far =
         [
             .. from one in cluster.Examined

@@ -1,12 +1,12 @@
 using System.Globalization;
-using Loom.Server.Cli.Health;
+using Loom.Raft.Options;
 
 namespace Loom.Server.Cli.Doctor;
 
 /// <summary>Figures and lists as findings write them.</summary>
 internal static class Words
 {
-    public static string Size(long bytes) => SpaceLines.Size(bytes);
+    public static string Size(long bytes) => OptionText.Size(bytes);
 
     public static string List(IEnumerable<string> names) => string.Join(", ", names.Order(StringComparer.Ordinal));
 

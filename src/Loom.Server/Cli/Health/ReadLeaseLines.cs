@@ -15,9 +15,17 @@ internal static class ReadLeaseLines
 
         string duration = GoDuration.Write(TimeSpan.FromMilliseconds(survey.Newest.ReadLeaseMilliseconds));
         string[] holders = [.. survey.Rows.Where(row => Holds(row, survey)).Select(row => row.Member.Name)];
-        yield return holders.Length == 0
-            ? $"Read leases ({duration}) are on, and no member holds one."
-            : $"Read leases ({duration}) are held by {string.Join(", ", holders)}.";
+
+        // Only the leader knows the lease of a member that did not respond.
+        bool knowsAll = survey.Leader is not null || survey.Rows.All(row => row.Own is not null);
+        yield return (holders.Length, knowsAll) switch
+        {
+            (0, true) => $"Read leases ({duration}) are on, and no member holds one.",
+            (0, false) => $"Read leases ({duration}) are on, and no member that responded holds one.",
+            (_, true) => $"Read leases ({duration}) are held by {string.Join(", ", holders)}.",
+            _ =>
+                $"Read leases ({duration}) are held by {string.Join(", ", holders)}, and perhaps by members that did not respond.",
+        };
 
         string[] shares = [.. survey.Responses.Where(own => own.LocalReads + own.LeaderReads > 0).Select(Share)];
         if (shares.Length > 0)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.AspNetCore.Admin.Protos;
+using Loom.Raft.Options;
 
 namespace Loom.Server.Cli.Health;
 
@@ -42,29 +43,15 @@ internal static class SpaceLines
 
     private static string Sizes(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> members)
     {
-        string quota = newest.QuotaBytes > 0 ? $" of {Size(newest.QuotaBytes)}" : ", no quota";
+        string quota = newest.QuotaBytes > 0 ? $" of {OptionText.Size(newest.QuotaBytes)}" : ", no quota";
         string[] disks =
         [
             .. members
                 .Where(m => m.DiskFreeBytes >= 0)
                 .OrderBy(m => m.Name, StringComparer.Ordinal)
-                .Select(m => $"{m.Name} {Size(m.DiskFreeBytes)}"),
+                .Select(m => $"{m.Name} {OptionText.Size(m.DiskFreeBytes)}"),
         ];
-        return $"state {Size(newest.SizeInUseBytes)}{quota}{(disks.Length > 0 ? "; free disk: " + string.Join(", ", disks) : "")}";
-    }
-
-    /// <summary>With one digit behind the point, in powers of 1024.</summary>
-    internal static string Size(long bytes)
-    {
-        string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
-        double size = bytes;
-        int unit = 0;
-        for (; size >= 1024 && unit < units.Length - 1; unit++)
-        {
-            size /= 1024;
-        }
-
-        return string.Create(CultureInfo.InvariantCulture, $"{size:0.#} {units[unit]}");
+        return $"state {OptionText.Size(newest.SizeInUseBytes)}{quota}{(disks.Length > 0 ? "; free disk: " + string.Join(", ", disks) : "")}";
     }
 
     private static string Meaning(ClusterAlarm alarm) =>

@@ -45,7 +45,8 @@ internal static class KvCommands
         Option<string?> maxAge = new("--max-age")
         {
             HelpName = "duration",
-            Description = "accept a result that is at most so old, such as 5s; the member then needs no round trip",
+            Description =
+                "accept a result that is at most this old, such as 5s; the member then seldom asks the leader",
         };
         Command command = new("get", "Get a key or a range; exit code 3 when a single key does not exist");
         options.AddTo(command);

@@ -26,7 +26,8 @@ internal static class ConfigCommands
         Argument<string?> name = new("name")
         {
             Arity = ArgumentArity.ZeroOrOne,
-            Description = "print only the value of this setting",
+            HelpName = "name",
+            Description = $"print only the value of this setting: {string.Join(", ", Names)}",
         };
         name.CompletionSources.Add(Names);
         Command command = new("get", "Show the settings of the cluster; needs no quorum") { name };
@@ -63,9 +64,12 @@ internal static class ConfigCommands
 
     private static Command Set(CommandLineOptions common)
     {
-        Argument<string> name = new("name") { Description = string.Join(", ", Names) };
+        Argument<string> name = new("name") { HelpName = "name", Description = string.Join(", ", Names) };
         name.CompletionSources.Add(Names);
-        Argument<string> value = new("value") { Description = "such as on, two-datacenters, 8GiB, 24h or east,west" };
+        Argument<string> value = new("value")
+        {
+            Description = string.Join('\n', SharedSetting.All.Select(one => $"{one.Name}: {one.Values}.")),
+        };
         Option<bool> dryRun = new("--dry-run") { Description = "only say what the change would do" };
         Option<string> risk = new("--accept-risk")
         {
