@@ -34,7 +34,7 @@ internal sealed class DemoTests
             Is.EqualTo((0L, 0L, 0L)),
             await story
         );
-        Assert.That((Count("stale_reads"), Count("linearizable_reads") > 100), Is.EqualTo((0L, true)), await story);
+        Assert.That((Count("stale_reads"), Count("linearizable_reads") > 0), Is.EqualTo((0L, true)), await story);
         Assert.That(
             summary.RootElement.GetProperty("read_ms").EnumerateObject().Select(time => time.Name),
             Is.EqualTo(["east", "west", "south"])

@@ -13,7 +13,9 @@ internal sealed class ConfigCommandTests
     {
         using ProcessCluster cluster = new(["a1@a", "a2@a", "b1@b"]);
         await cluster.StartAsync();
-        await UntilAsync(cluster["a1"], "config set placement-goal two-datacenters", "--accept-risk");
+
+        // A refusal depends on the members that are missing. So the test awaits it by dry runs, which it can repeat.
+        await UntilAsync(cluster["a1"], "config set placement-goal two-datacenters --dry-run", "--accept-risk");
         await UntilAsync(
             cluster["a1"],
             "config set placement-goal two-datacenters --accept-risk=drill --dry-run",
@@ -41,15 +43,18 @@ internal sealed class ConfigCommandTests
         await UntilAsync(cluster["a2"], "config get placement-goal", "two-datacenters");
         await Wait.UntilAsync(() => RunAsync(cluster["a2"], "status"), run => run.Code == 0, run => run.Output);
 
+        await UntilAsync(
+            cluster["a2"],
+            "config set placement-goal majority --dry-run",
+            "could acknowledge writes alone"
+        );
         await UntilAsync(cluster["a2"], "config set placement-goal majority", "could acknowledge writes alone");
         await UntilAsync(cluster["a2"], "config set placement-goal majority --accept-risk=drill", "-> 'majority'");
         cluster["b1"].Kill();
         await UntilAsync(cluster["a1"], "put alone 2");
-        await UntilAsync(
-            cluster["a1"],
-            "config set placement-goal two-datacenters --accept-risk=drill",
-            "start the missing members first"
-        );
+        const string Stricter = "config set placement-goal two-datacenters --accept-risk=drill";
+        await UntilAsync(cluster["a1"], $"{Stricter} --dry-run", "start the missing members first");
+        await UntilAsync(cluster["a1"], Stricter, "start the missing members first");
         await UntilAsync(cluster["a1"], "put alone 3");
     }
 

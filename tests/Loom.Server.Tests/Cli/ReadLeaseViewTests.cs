@@ -35,8 +35,10 @@ internal sealed class ReadLeaseViewTests
     public async Task Status_metrics_why_and_the_doctor_show_the_holder()
     {
         // Neither a start nor a call of an operator takes a lease.
-        Assert.That((await UntilAsync("status", "Read leases (3s)")).Output, Does.Contain("no member holds one.\n"));
-        await Wait.UntilAsync(() => LoomAsync("member transfer-leadership east1"), run => run.Code == 0);
+        Assert.That((await UntilAsync("status", "Read leases (3s)")).Output, Does.Contain("are on, and no member "));
+
+        // A holder that stalls for a quarter of the duration gets no lease for ten durations.
+        await UntilAsync("config set read-leases 40s", "-> '40s'");
         await UntilAsync("put a 1", "OK");
 
         JsonElement south = await Wait.UntilAsync(
@@ -55,7 +57,7 @@ internal sealed class ReadLeaseViewTests
                 && local.GetInt64() > 0
         );
         Assert.That(south.TryGetProperty("leader_reads_last_minute", out _));
-        await UntilReadAsync("status", "Read leases (3s) are held by south1.\n", " on south1.\n");
+        await UntilReadAsync("status", "Read leases (40s) are held by south1.\n", " on south1.\n");
 
         string east = await UntilMetricsAsync(0, "\nloom_raft_peer_holds_read_lease{peer=");
         Assert.That(east, Does.Contain("\nloom_raft_holds_read_lease 0\n").And.Contain("{path=\"leader\"} 0\n"));
@@ -78,7 +80,9 @@ internal sealed class ReadLeaseViewTests
         DoctorRun doctor = await Wait.UntilAsync(
             async () =>
             {
+                // The doctor knows only the last minute.
                 await ReadAsync();
+                await LoomAsync("put a 3");
                 return await DoctorRun.OfAsync("--endpoints", cluster.Endpoint(0), "--wait", "8s");
             },
             run =>
@@ -87,7 +91,7 @@ internal sealed class ReadLeaseViewTests
                 && FactsOf(run, "east1").Links.All(link => Math.Abs(link.ClockFasterPercent ?? 100) < 1),
             run => run.Run.ToString()
         );
-        Assert.That(FactsOf(doctor, "east1").Status.ReadLeaseMilliseconds, Is.EqualTo(3000));
+        Assert.That(FactsOf(doctor, "east1").Status.ReadLeaseMilliseconds, Is.EqualTo(40_000));
     }
 
     private static MemberReport FactsOf(DoctorRun run, string name) =>
@@ -99,7 +103,22 @@ internal sealed class ReadLeaseViewTests
     private Task<CommandRun> LoomAsync(string line, int member = 0) =>
         CommandRun.OfAsync(["--endpoints", cluster.Endpoint(member), .. line.Split(' ')]);
 
-    private Task<CommandRun> ReadAsync() => LoomAsync("get a", South);
+    /// <summary>Reads on south1 while east1 leads. A stall may have moved the leader.</summary>
+    private async Task ReadAsync()
+    {
+        if (!Has(await MetricsAsync(0), ["\nloom_raft_is_leader 1\n"]))
+        {
+            await LoomAsync("member transfer-leadership east1");
+        }
+
+        await LoomAsync("get a", South);
+    }
+
+    private async Task<string> MetricsAsync(int member)
+    {
+        using HttpClient http = new();
+        return await http.GetStringAsync(new Uri($"{cluster.ClientUrl(member)}/metrics"));
+    }
 
     private Task<CommandRun> UntilAsync(string line, params string[] texts) =>
         Wait.UntilAsync(() => LoomAsync(line), run => Has(run.Output, texts));
@@ -114,16 +133,13 @@ internal sealed class ReadLeaseViewTests
             run => Has(run.Output, texts)
         );
 
-    private async Task<string> UntilMetricsAsync(int member, params string[] texts)
-    {
-        using HttpClient http = new();
-        return await Wait.UntilAsync(
+    private Task<string> UntilMetricsAsync(int member, params string[] texts) =>
+        Wait.UntilAsync(
             async () =>
             {
                 await ReadAsync();
-                return await http.GetStringAsync(new Uri($"{cluster.ClientUrl(member)}/metrics"));
+                return await MetricsAsync(member);
             },
             text => Has(text, texts)
         );
-    }
 }

@@ -48,15 +48,16 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
         );
         await store.As(LoomIdentity.OfUser("root")).Cluster.ChangeSettingAsync("quota", "8GiB");
 
-        List<AuditRecord> feed = [];
-        await foreach (AuditRecord record in store.Diagnostics.AuditAsync(new()))
-        {
-            feed.Add(record);
-        }
-
-        AuditRecord asked = feed.Single(record => record.Operation == "setting-request");
-        Assert.That((asked.User, asked.Details["asked"]), Is.EqualTo(("root", "quota=8GiB")));
-        Assert.That((feed[^1].Operation, feed[^1].Details["quota"]), Is.EqualTo(("members", "8GiB")));
+        // On a busy machine, the request may be recorded late, and twice.
+        List<AuditRecord> feed = await Wait.UntilAsync(
+            () => ReadAllAsync(store),
+            records => records.Exists(record => record.Operation == "setting-request")
+        );
+        Assert.That(
+            feed.Where(record => record.Operation == "setting-request").Select(Line),
+            Is.All.EqualTo("root setting-request member=default asked=quota=8GiB")
+        );
+        Assert.That(feed.Last(record => record.Operation == "members").Details["quota"], Is.EqualTo("8GiB"));
     }
 
     [Test]

@@ -35,35 +35,34 @@ public sealed class BoundedReadsTests
     [Test]
     public async Task The_replica_keeps_itself_fresh_until_a_minute_after_the_last_read()
     {
-        FakeTimeProvider time = new();
-        DateTimeOffset start = time.GetUtcNow();
-        long askedAt = 0;
+        CountedTimers time = new();
+        int barriers = 0;
         using BoundedReads reads = new(
             _ =>
             {
-                Volatile.Write(ref askedAt, (time.GetUtcNow() - start).Ticks);
+                Interlocked.Increment(ref barriers);
                 return ValueTask.CompletedTask;
             },
             time
         );
         await reads.WaitAsync(Age, default);
-        await Wait.UntilAsync(
-            () =>
-            {
-                time.Advance(TimeSpan.FromSeconds(1));
-                return Volatile.Read(ref askedAt) >= BoundedReads.IdleTimeout.Ticks;
-            },
-            "the barrier at the end of the minute"
-        );
 
-        long last = Volatile.Read(ref askedAt);
-        for (int i = 0; i < 10; i++)
+        // The time moves only while the background task waits for it.
+        int seconds = (int)BoundedReads.IdleTimeout.TotalSeconds;
+        for (int second = 1; second <= seconds; second++)
         {
+            await Wait.UntilAsync(() => time.Timers == second);
             time.Advance(TimeSpan.FromSeconds(1));
-            await Task.Delay(5);
         }
 
-        Assert.That(Volatile.Read(ref askedAt), Is.EqualTo(last));
+        await Wait.UntilAsync(() => Volatile.Read(ref barriers) == 1 + seconds);
+        for (int i = 0; i < 10; i++)
+        {
+            await Task.Delay(5);
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.That((Volatile.Read(ref barriers), time.Timers), Is.EqualTo((1 + seconds, seconds)));
     }
 
     [Test]
@@ -88,4 +87,18 @@ public sealed class BoundedReadsTests
     [Test]
     public void A_negative_age_is_refused() =>
         Assert.Throws<ArgumentOutOfRangeException>(() => ReadConsistency.Bounded(Timeout.InfiniteTimeSpan));
+
+    private sealed class CountedTimers : FakeTimeProvider
+    {
+        private int timers;
+
+        public int Timers => Volatile.Read(ref timers);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            ITimer timer = base.CreateTimer(callback, state, dueTime, period);
+            Interlocked.Increment(ref timers);
+            return timer;
+        }
+    }
 }
