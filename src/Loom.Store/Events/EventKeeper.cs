@@ -31,7 +31,7 @@ internal sealed class EventKeeper : IAsyncDisposable
         (this.journal, this.node) = (journal, node);
         file = new JournalFile(options.DataDirectory);
         log = LogOf(journal);
-        changes = new StatusChanges(log);
+        changes = new StatusChanges(log, options);
         Cluster = new ClusterEvents(journal, node, options);
         Restore();
         changes.Tick(node.Status, node.Configuration);

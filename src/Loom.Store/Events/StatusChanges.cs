@@ -9,7 +9,7 @@ namespace Loom.Store.Events;
 /// Makes events of the differences between two looks at the status. The consensus core is pure and logs nothing, so
 /// this is where elections and lost members become events.
 /// </summary>
-internal sealed class StatusChanges(ILogger log)
+internal sealed class StatusChanges(ILogger log, LoomOptions own)
 {
     // Only a member that was connected can be lost: at a start none is connected yet.
     private readonly Dictionary<MemberId, bool> connected = [];
@@ -87,15 +87,13 @@ internal sealed class StatusChanges(ILogger log)
 
     private void CompareSettings(Configuration before, Configuration now)
     {
-        // The first values are no change: the members went by them before.
-        if (before.FeatureLevel < FeatureLevel.Settings)
+        // The first values equal the member's own options, and are no change. One look may find a later value already.
+        foreach (SharedSetting setting in SharedSetting.All)
         {
-            return;
-        }
-
-        foreach (string name in SharedSetting.All.Select(one => one.Name))
-        {
-            if (now.Setting(name) is { } value && value != before.Setting(name))
+            string name = setting.Name;
+            bool isChanged =
+                before.FeatureLevel >= FeatureLevel.Settings || SharedSetting.Differing(now, own).Contains(setting);
+            if (isChanged && now.Setting(name) is { } value && value != before.Setting(name))
             {
                 log.LogInformation(JournalEvents.SettingChanged, "The setting {Name} is now '{Value}'", name, value);
             }

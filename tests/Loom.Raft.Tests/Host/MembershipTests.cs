@@ -291,11 +291,20 @@ public sealed class MembershipTests
         await cluster["a"].ChangeMembersAsync(new([Add(cluster, "b", MemberRole.Learner)]), RealCluster.Soon());
         await JoinAsync(cluster, "b", MemberRole.Learner);
         await using Writer writer = new(cluster["b"]);
-        await cluster["a"]
-            .ChangeMembersAsync(
-                new([MemberStep.Promote(IdOf(cluster, "b")), MemberStep.Remove(IdOf(cluster, "a"))]),
-                RealCluster.Soon()
-            );
+        MembershipChange swap = new([MemberStep.Promote(IdOf(cluster, "b")), MemberStep.Remove(IdOf(cluster, "a"))]);
+        await Wait.UntilAsync(async () =>
+        {
+            try
+            {
+                await cluster["a"].ChangeMembersAsync(swap, RealCluster.Soon());
+                return true;
+            }
+            catch (MembershipRefusedException refused) when (refused.Refusal == MembershipRefusal.NotInStep)
+            {
+                // The learner has the entries before the leader has its acknowledgement.
+                return false;
+            }
+        });
         await cluster["a"].WaitAsync(s => s.Role == NodeRole.Failed, RealCluster.Soon());
         int before = writer.Written;
         await cluster["b"].WaitAsync(_ => writer.Written > before, RealCluster.Soon());

@@ -1,0 +1,30 @@
+using Loom.Raft;
+using Loom.Raft.Model;
+using Loom.Store.Events;
+using Microsoft.Extensions.Logging;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Events;
+
+/// <summary>A member looks at its configuration once a second. So one look may find several entries at once.</summary>
+internal sealed class StatusChangesTests
+{
+    [TestCase("2GiB", 0)]
+    [TestCase("8GiB", 1)]
+    public void A_change_right_after_the_first_values_is_an_event_and_the_first_values_are_none(
+        string quota,
+        int events
+    )
+    {
+        using RecordedLog log = new(LogLevel.Information);
+        StatusChanges changes = new(log.CreateLogger("test"), new LoomOptions());
+        RaftNodeStatus status = new() { ClusterId = 1 };
+        Configuration formed = new(PlacementGoal.Majority, [], []);
+        Configuration raised = formed with { FeatureLevel = FeatureLevel.Settings };
+
+        changes.Tick(status, formed);
+        changes.Tick(status, raised.WithSetting("quota", quota)!);
+
+        Assert.That(log.Lines, Has.Exactly(events).Items.And.All.Contains("The setting quota is now '8GiB'"));
+    }
+}
