@@ -141,6 +141,7 @@ internal static partial class MutationTable
 
     private static ulong FirstSeedFor(string mutation) =>
         mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
+        : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges
         : mutation.StartsWith("E9-", StringComparison.Ordinal)
         || mutation is "R1-by-commit-index" or "R1-any-sender-confirms"
             ? Swarm.FirstWithCounters

@@ -138,7 +138,7 @@ internal static class Program
             damaged logs, old copies     {total.Refused}, {total.OldCopies}
             joined again, whole again    {total.Joined}, {total.Replaced}
             transfers                    {total.Transfers}
-            changes of the members       {total.Changes}: done {total.ChangesDone}, refused {total.ChangesRefused}
+            changes of the members       {total.Changes}: done {total.ChangesDone} (of the goal: {total.GoalsChanged}), refused {total.ChangesRefused}
             votes moved                  {total.VotesMoved} (long outages {total.Outages})
             datacenters lost, recovered  {total.DatacentersLost}
             members moved                {total.Moved} (too old for their log {total.TooOld})

@@ -52,12 +52,7 @@ internal interface IMemberView
 /// committed entries only, the order of indexes (L9), equal states at equal indexes, cluster time (T5), one vote per
 /// term, and what was durable before a crash is there after it. Each look costs what changed, not what there is.
 /// </summary>
-internal sealed class ClusterChecker(
-    Scheduler scheduler,
-    double fastestClock,
-    bool twoDatacenters,
-    long electionTimeout
-)
+internal sealed class ClusterChecker(Scheduler scheduler, double fastestClock, long electionTimeout)
 {
     private readonly SortedDictionary<long, (int Member, int Life)> leaders = [];
     private readonly Dictionary<(long Index, long Term), EntryReport> entries = [];
@@ -684,7 +679,7 @@ internal sealed class ClusterChecker(
         int[] holders = [.. voters.Select(voter => HolderOf(voter, index)).OfType<int>()];
         return holders.Length > voters.Count / 2
             && (
-                !twoDatacenters
+                configuration is { Goal: PlacementGoal.Majority, IsChangingGoal: false }
                 || holders.Distinct().Count() > 1
                 || voters.Any(voter => configuration.Find(voter) is null)
             );

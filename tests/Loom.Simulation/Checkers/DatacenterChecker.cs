@@ -43,10 +43,12 @@ internal sealed class DatacenterChecker(Configuration initial)
     {
         MemberId[] changed = [.. newest.Voters.Except(next.Voters), .. next.Voters.Except(newest.Voters)];
         bool isAccepted =
-            changed.Length > 0
-            && accepted.Exists(change =>
-                changed.All(id => change.Steps.Any(step => step.Id == id && step.Kind != MemberStepKind.Add))
-            );
+            next.Goal != newest.Goal
+                ? accepted.Exists(change => change.Setting is not null)
+                : changed.Length > 0
+                    && accepted.Exists(change =>
+                        changed.All(id => change.Steps.Any(step => step.Id == id && step.Kind != MemberStepKind.Add))
+                    );
         IsPromised = NeedsTwo(next) || (IsPromised && !isAccepted);
         newest = next;
     }

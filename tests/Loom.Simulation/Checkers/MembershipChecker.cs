@@ -217,7 +217,11 @@ internal sealed class MembershipChecker(Configuration initial)
     private void CheckStands(MembershipChange change, long index)
     {
         Configuration? at = committed.Find(c => c.Index == index).Configuration;
-        if (at is null || !change.Steps.All(step => Stands(at, step)))
+        if (
+            at is null
+            || !change.Steps.All(step => Stands(at, step))
+            || (change.Setting is (string name, string value) && at.Setting(name) != value)
+        )
         {
             throw new SimulationFailure(
                 "change-lost",
@@ -237,11 +241,11 @@ internal sealed class MembershipChecker(Configuration initial)
             _ => at.Find(step.Id)?.PeerUrls.SequenceEqual(step.PeerUrls) == true,
         };
 
-    /// <summary>Other voters only through a joint configuration, which is left to where it leads.</summary>
+    /// <summary>Other voters or another goal only through a joint configuration, which is left to where it leads.</summary>
     private static bool Follows(Configuration before, Configuration next) =>
         before.IsJoint ? ConfigurationCodec.AreEqual(next, JointConsensus.Left(before))
         : next.IsJoint ? next.OutgoingVoters.SequenceEqual(before.Voters)
-        : next.Voters.SequenceEqual(before.Voters);
+        : next.Voters.SequenceEqual(before.Voters) && next.Goal == before.Goal;
 
     public static string Text(Configuration configuration) =>
         string.Join(' ', configuration.Members.Select(m => $"{m.Name}:{m.Id}:{m.Role}"))

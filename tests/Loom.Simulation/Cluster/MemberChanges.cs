@@ -197,6 +197,7 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
                 completion.Outcome.Index
             );
             cluster.Coverage.ChangesDone += completion.Outcome.Succeeded ? 1 : 0;
+            cluster.Coverage.GoalsChanged += completion.Outcome.Succeeded && change.Setting is not null ? 1 : 0;
             cluster.Coverage.ChangesRefused += completion.Outcome.Refusal != 0 ? 1 : 0;
             cluster.Checker.Membership.Answered(change, completion.Outcome);
             answered(completion);
@@ -229,6 +230,7 @@ internal sealed class MemberChanges(SimCluster cluster, SimRandom random)
         }
 
         return open == 0
+            && change.Setting is null
             && cluster.Checker.IsSettled
             && new MembershipPlan(now, _ => true).Apply(change).Wanted is { } wanted
             && Lost(wanted) <= (wanted.Voters.Count() - 1) / 2;

@@ -1,13 +1,19 @@
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Simulation.Engine;
 
 namespace Loom.Simulation.Cluster;
 
-/// <summary>Draws changes of the members: one to three steps, each for another machine.</summary>
+/// <summary>Draws changes of the members: one to three steps, each for another machine. Or the other goal.</summary>
 internal sealed class MembershipDraw(SimCluster cluster, SimRandom random)
 {
     public MembershipChange Next(Configuration now)
     {
+        if (cluster.Swarm.ChangesGoal && random.Chance(0.4))
+        {
+            return OtherGoal(now);
+        }
+
         List<SimMember> machines = [.. cluster.Members];
         random.Shuffle(machines);
         if (random.Chance(0.2) && machines.Find(m => m.IsLeader) is { } leader)
@@ -22,6 +28,16 @@ internal sealed class MembershipDraw(SimCluster cluster, SimRandom random)
             AcceptRisk = random.Chance(0.9) ? "the simulator wants it" : null,
         };
     }
+
+    private MembershipChange OtherGoal(Configuration now) =>
+        new([])
+        {
+            Setting = (
+                ClusterSettings.Goal,
+                now.Goal == PlacementGoal.Majority ? ClusterSettings.TwoDatacenters : ClusterSettings.Majority
+            ),
+            AcceptRisk = random.Chance(0.7) ? "the simulator wants it" : null,
+        };
 
     private IEnumerable<MemberStep> StepsFor(Configuration now, SimMember machine)
     {

@@ -83,6 +83,8 @@ internal sealed class Coverage
 
     public long ChangesDone { get; set; }
 
+    public long GoalsChanged { get; set; }
+
     public long ChangesRefused { get; set; }
 
     /// <summary>Outages that outlast the autopilot's timeout, and votes that it has moved.</summary>
@@ -134,6 +136,7 @@ internal sealed class Coverage
         LeasesSpared += other.LeasesSpared;
         Changes += other.Changes;
         ChangesDone += other.ChangesDone;
+        GoalsChanged += other.GoalsChanged;
         ChangesRefused += other.ChangesRefused;
         Outages += other.Outages;
         VotesMoved += other.VotesMoved;
@@ -166,12 +169,7 @@ internal sealed class SimCluster
             Swarm.Network,
             [.. Swarm.Places.Select(p => p.Datacenter)]
         );
-        Checker = new ClusterChecker(
-            Scheduler,
-            1 + Swarm.ClockSkew,
-            Swarm.Goal == PlacementGoal.TwoDatacenters,
-            Swarm.ElectionTimeout
-        );
+        Checker = new ClusterChecker(Scheduler, 1 + Swarm.ClockSkew, Swarm.ElectionTimeout);
         ApplyLog = new ApplyLog();
         History = new OperationHistory();
         Workload = new Workload(History, Swarm, ApplyLog);

@@ -23,9 +23,14 @@ internal sealed record Swarm
     /// <summary>All seeds that tests had pinned before read leases lie below.</summary>
     public const ulong FirstWithReadLeases = 2_000_000;
 
+    /// <summary>From this seed on, callers that change the members also change the goal (E13).</summary>
+    public const ulong FirstWithGoalChanges = 2_100_000;
+
     public required IReadOnlyList<Place> Places { get; init; }
 
     public PlacementGoal Goal { get; init; }
+
+    public bool ChangesGoal { get; init; }
 
     public long Heartbeat { get; init; }
 
@@ -239,6 +244,7 @@ internal sealed record Swarm
         {
             Places = changeEvery > 0 ? WithSpares(places, changes) : places,
             ChangeEvery = changeEvery,
+            ChangesGoal = seed >= FirstWithGoalChanges,
             FarRoundTrip = HasCounters(seed) ? random.Split("counters").Pick([0, 0, 0, Ns.Millisecond]) : long.MaxValue,
             MoveEvery = moves ? random.Split("moves").Between(3, 15) * election : 0,
             FailoverDelay = movesVotes ? votes.Between(3, 6) * election : 0,

@@ -121,6 +121,21 @@ internal sealed class SeedTests
         Assert.That(reports.Sum(r => r.Coverage.LeaseWaits), Is.GreaterThan(reports.Length), "reads after a wait");
     }
 
+    [Test]
+    public void Seeds_that_change_the_goal_lose_no_write()
+    {
+        SeedReport[] reports =
+        [
+            .. Enumerable
+                .Range(0, TestRun.IsThorough ? 50 : 6)
+                .Select(i => Simulation.Run(Swarm.FirstWithGoalChanges + (10 * (ulong)i))),
+        ];
+
+        SeedReport? failed = reports.FirstOrDefault(r => r.Failure is not null);
+        Assert.That(failed, Is.Null, () => Program.Describe(failed!));
+        Assert.That(reports.Sum(r => r.Coverage.GoalsChanged), Is.Positive);
+    }
+
     /// <summary>
     /// A seed is only worth something if it says the same everywhere: the trace hash of a second process, with its own
     /// hash codes and timings, must be equal.
