@@ -77,15 +77,9 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         this.log = log;
         settings = new LiveSettings(node, options, log);
         space = new SpaceTask(QuotaBytes, freeBytes is null ? 0 : options.MinFreeDiskBytes);
-        history = new QuotaHistory(machine, settings, propose, log);
+        history = new QuotaHistory(machine, settings, propose, CatchUpAsync, log);
         leases = new LeaseExpiry(machine, options.HeartbeatInterval, propose, log);
-        tokens = new TokenTask(
-            machine,
-            options.AuthTokenTimeToLive,
-            propose,
-            async stop => await node.ReadIndexAsync(stop).ConfigureAwait(false),
-            log
-        );
+        tokens = new TokenTask(machine, options.AuthTokenTimeToLive, propose, CatchUpAsync, log);
         Notes = new AuditNotes(node, propose, time);
         ending = closing.Token;
 
@@ -110,18 +104,17 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
     public long ClusterTime => leases.ClusterTime(Now, node.Status);
 
     /// <summary>Whether a put of this cost would pass the quota. Any thread.</summary>
-    public bool FitsQuota(long cost) =>
-        QuotaBytes is var quota && (quota <= 0 || machine.Current.Sizes.InUseBytes + cost < quota);
+    public bool FitsQuota(long cost) => history.Fits(cost);
 
     /// <summary>
     /// Whether a put of this cost passes the quota once history has made room. Any thread.
     /// </summary>
     public async ValueTask<bool> MakeRoomAsync(long cost)
     {
-        await history.MakeRoomAsync(dropsYoung: false, ending).ConfigureAwait(false);
+        await history.MakeRoomAsync(cost, dropsYoung: false, ending).ConfigureAwait(false);
         if (!FitsQuota(cost))
         {
-            await history.MakeRoomAsync(dropsYoung: true, ending).ConfigureAwait(false);
+            await history.MakeRoomAsync(cost, dropsYoung: true, ending).ConfigureAwait(false);
         }
 
         return FitsQuota(cost);
@@ -328,10 +321,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
 
         foreach (AlarmCommand command in orders.Alarms)
         {
-            if (await TryAsync(async () => await propose(command, stop).ConfigureAwait(false)).ConfigureAwait(false))
-            {
-                Log(command);
-            }
+            await ProposeAsync(command, stop).ConfigureAwait(false);
         }
 
         // Raised or not, the table or the next look says so; what cannot be done now is tried again, not at every look.
@@ -352,14 +342,26 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         }
     }
 
-    private async Task RaiseAsync()
+    private Task RaiseAsync() =>
+        ProposeAsync(new(Raises: true, new Alarm(AlarmKind.NoSpace, node.Status.MemberId, IsAutomatic: true)), ending);
+
+    private async Task ProposeAsync(AlarmCommand command, CancellationToken stop)
     {
-        AlarmCommand command = new(Raises: true, new Alarm(AlarmKind.NoSpace, node.Status.MemberId, IsAutomatic: true));
-        if (await TryAsync(async () => await propose(command, ending).ConfigureAwait(false)).ConfigureAwait(false))
+        // This alarm stops the puts of all members. One that lags may go by an old quota or an old state.
+        bool isDue =
+            command is not { Raises: true, Alarm.Kind: AlarmKind.NoSpace }
+            || (
+                await TryAsync(() => CatchUpAsync(stop).AsTask()).ConfigureAwait(false)
+                && machine.Current.Sizes.InUseBytes >= SpaceTask.ClearBelow(QuotaBytes)
+            );
+        if (isDue && await TryAsync(() => propose(command, stop).AsTask()).ConfigureAwait(false))
         {
             Log(command);
         }
     }
+
+    private async ValueTask CatchUpAsync(CancellationToken stop) =>
+        await node.ReadIndexAsync(stop).ConfigureAwait(false);
 
     /// <summary>
     /// S5: it is unknown whose state is right. So nothing more is built on any member's state until an operator has

@@ -16,11 +16,13 @@ namespace Loom.Store.Maintenance;
 /// <param name="machine">The state.</param>
 /// <param name="settings">Have the quota. Without one there is nothing to do.</param>
 /// <param name="propose">Proposes a compaction.</param>
+/// <param name="catchUp">Waits until this member has all that is committed.</param>
 /// <param name="log">Told once an hour at most.</param>
 internal sealed class QuotaHistory(
     LoomStateMachine machine,
     LiveSettings settings,
     Func<Command, CancellationToken, ValueTask<ProposalResult>> propose,
+    Func<CancellationToken, ValueTask> catchUp,
     ILogger log
 )
 {
@@ -62,6 +64,10 @@ internal sealed class QuotaHistory(
     /// </summary>
     private long NearBytes => SpaceTask.ClearBelow(QuotaBytes);
 
+    /// <summary>Whether so many more bytes stay below the quota. Any thread.</summary>
+    public bool Fits(long bytes) =>
+        QuotaBytes is var quota && (quota <= 0 || machine.Current.Sizes.InUseBytes + bytes < quota);
+
     /// <summary>Samples ages, and drops what is old where the state is near its quota. One thread.</summary>
     public void Tick(long now, bool leads, CancellationToken stop)
     {
@@ -72,7 +78,7 @@ internal sealed class QuotaHistory(
         // The alarm refuses puts that would fit, so no put asks for room.
         if (leads && state.Alarms.Has(AlarmKind.NoSpace) && state.Sizes.InUseBytes >= NearBytes && HasTransient(state))
         {
-            _ = MakeRoomAsync(dropsYoung: true, stop);
+            _ = MakeRoomAsync(QuotaBytes - NearBytes, dropsYoung: true, stop);
         }
 
         if (
@@ -98,16 +104,17 @@ internal sealed class QuotaHistory(
             );
         }
 
-        _ = MakeRoomAsync(dropsYoung: false, stop);
+        _ = MakeRoomAsync(leads ? QuotaBytes - NearBytes : 0, dropsYoung: false, stop);
     }
 
     /// <summary>
     /// Drops what is old, once for all who ask. Completes when its space is free, or cannot be for now; at once when
     /// there is nothing to drop. Any thread.
     /// </summary>
+    /// <param name="needed">Bytes that shall be free below the quota.</param>
     /// <param name="dropsYoung">Drops all history, if that of short-lived keys is worth it.</param>
     /// <param name="stop">Ends the work.</param>
-    public Task MakeRoomAsync(bool dropsYoung, CancellationToken stop)
+    public Task MakeRoomAsync(long needed, bool dropsYoung, CancellationToken stop)
     {
         lock (gate)
         {
@@ -116,7 +123,7 @@ internal sealed class QuotaHistory(
             bool drops = to > Math.Max(0, state.CompactRevision);
             if (dropping.IsCompleted && !stop.IsCancellationRequested && (drops || IsTrimming(state)))
             {
-                dropping = DropAsync(drops ? to : 0, stop);
+                dropping = DropAsync(drops ? to : 0, needed, stop);
             }
 
             return dropping;
@@ -132,12 +139,19 @@ internal sealed class QuotaHistory(
     private bool IsTrimming(StateGeneration state) =>
         machine.Trimming.Done < state.CompactRevision && Volatile.Read(ref heldUp) != state.CompactRevision;
 
-    private async Task DropAsync(long to, CancellationToken stop)
+    private async Task DropAsync(long to, long needed, CancellationToken stop)
     {
         try
         {
             if (to > 0)
             {
+                // A member that lags may go by a quota that was raised since, or by a state that has shrunk.
+                await catchUp(stop).ConfigureAwait(false);
+                if (Fits(needed))
+                {
+                    return;
+                }
+
                 await propose(new CompactCommand(to), stop).ConfigureAwait(false);
             }
 

@@ -1,3 +1,5 @@
+using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
@@ -91,16 +93,53 @@ internal sealed class QuotaHistoryTests
         );
     }
 
-    private static LoomStore Open(long quota, LookedAtTime time, ILoggerFactory? log = null)
+    // An alarm stops the puts of all members, and a compaction cannot be undone.
+    [TestCase(0, false)]
+    [TestCase(0, true)]
+    [TestCase(4, false)]
+    [TestCase(4, true)]
+    public async Task A_member_that_lags_behind_a_higher_quota_raises_no_alarm_and_drops_no_history(
+        int ageMinutes,
+        bool isAskedToPut
+    )
+    {
+        LookedAtTime time = new();
+        await using LoomStore store = Open(1_000_000, time, out ImmediateNode node);
+        node.Leader = new MemberId(7);
+        for (int i = 0; i < 8; i++)
+        {
+            await store.PutAsync(Key, new byte[100_000]);
+        }
+
+        await PassAsync(time, TimeSpan.FromMinutes(ageMinutes), () => false);
+
+        // The entry with the new quota arrives only when the member waits for it.
+        node.Fault = isWrite =>
+        {
+            node.Configuration = isWrite ? node.Configuration : node.Configuration.WithSetting("quota", "8GiB")!;
+            return null;
+        };
+        await node.ProposeAsync(CommandWriter.Encode(new PutCommand(new PutOperation(Key, new byte[300_000]))));
+        if (isAskedToPut)
+        {
+            await ((Task)store.PutAsync(Note, Note).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await PassAsync(time, TimeSpan.FromSeconds(5), () => false);
+        Assert.That(store.Status.Alarms, Is.Empty);
+        Assert.That(store.Status.CompactRevision.Number, Is.EqualTo(-1));
+        await Wait.UntilAsync(() => store.Status.QuotaBytes == 8L << 30);
+    }
+
+    private static LoomStore Open(long quota, LookedAtTime time, ILoggerFactory? log = null) =>
+        Open(quota, time, out _, log);
+
+    private static LoomStore Open(long quota, LookedAtTime time, out ImmediateNode node, ILoggerFactory? log = null)
     {
         LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());
+        node = new ImmediateNode(machine);
         return new LoomStore(
-            new StoreReplica(
-                new ImmediateNode(machine),
-                machine,
-                new LoomOptions { QuotaBytes = quota, LoggerFactory = log },
-                time: time
-            )
+            new StoreReplica(node, machine, new LoomOptions { QuotaBytes = quota, LoggerFactory = log }, time: time)
         );
     }
 
