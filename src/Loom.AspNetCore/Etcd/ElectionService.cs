@@ -54,7 +54,7 @@ internal sealed class ElectionService(Callers callers, HeaderSource headers, Ope
     public override async Task<Wire.LeaderResponse> Leader(Wire.LeaderRequest request, ServerCallContext context)
     {
         LeaderSeen? seen = await new LockQueue(callers.For(context), request.Name.Memory).FirstAsync(
-            null,
+            ReadConsistency.WholeStore,
             CancellationToken.None
         );
         return Response(seen ?? throw ClaimError.Unknown(ClaimError.NoLeader));

@@ -21,7 +21,14 @@ internal sealed class LeaseReads(
     /// <summary>Entries that a reader looks through at most. It waits for older ones, whatever they write.</summary>
     private const int MaxPending = 1024;
 
+    /// <summary>Bytes of those entries at most, in batches of the applier: 64 MiB.</summary>
+    private const int MaxPendingBatches = 16;
+
     private readonly Queue<PendingEntry> pending = new();
+    private long pendingBytes;
+
+    // Entries up to here were too large to keep. Readers wait for them, whatever they write.
+    private long skipped;
     private PendingEntry? newest;
     private volatile ReadLease? published;
     private volatile bool hasReaders;
@@ -95,7 +102,7 @@ internal sealed class LeaseReads(
 
         if (held.IsInLog)
         {
-            KeepPending(Math.Max(applied, held.Index - MaxPending), held.Index);
+            KeepPending(Math.Max(Math.Max(applied, skipped), held.Index - MaxPending), held.Index);
         }
 
         if (
@@ -113,7 +120,7 @@ internal sealed class LeaseReads(
     {
         while (pending.TryPeek(out PendingEntry? oldest) && oldest.Index <= behind)
         {
-            pending.Dequeue();
+            pendingBytes -= pending.Dequeue().Payload.Length;
         }
 
         if (pending.TryPeek(out PendingEntry? first))
@@ -137,6 +144,14 @@ internal sealed class LeaseReads(
                     newest
                 );
                 pending.Enqueue(newest);
+                pendingBytes += newest.Payload.Length;
+            }
+
+            if (pendingBytes > MaxPendingBatches * options.MaxApplyBytes)
+            {
+                ForgetPending();
+                skipped = last;
+                return;
             }
         }
     }
@@ -144,6 +159,6 @@ internal sealed class LeaseReads(
     private void ForgetPending()
     {
         pending.Clear();
-        newest = null;
+        (newest, pendingBytes, skipped) = (null, 0, 0);
     }
 }

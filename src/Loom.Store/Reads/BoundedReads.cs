@@ -31,6 +31,9 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
     private long intervalTicks = long.MaxValue;
     private long wantedAt;
 
+    // When a reader last needed the present pace.
+    private long pacedAt;
+
     /// <summary>Completes once this replica is at most so old.</summary>
     /// <exception cref="LoomException">It is older, and the leader did not confirm it.</exception>
     public ValueTask WaitAsync(TimeSpan maxAge, CancellationToken cancellationToken)
@@ -43,6 +46,9 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
             ? ValueTask.CompletedTask
             : AskAsync(maxAge, cancellationToken);
     }
+
+    /// <summary>The time between two barriers in the background.</summary>
+    public TimeSpan Interval => TimeSpan.FromTicks(Volatile.Read(ref intervalTicks));
 
     public void Dispose() => closing.Cancel();
 
@@ -71,12 +77,13 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
         }
     }
 
-    /// <summary>The smallest age that a reader has asked for sets the pace. The lock is taken about once a second.</summary>
+    /// <summary>The smallest age of the last minute sets the pace. The lock is taken about once a second.</summary>
     private void KeepFresh(TimeSpan maxAge, long now)
     {
         long interval = Math.Clamp(maxAge.Ticks / 2, ShortestInterval.Ticks, LongestInterval.Ticks);
         long current = Volatile.Read(ref intervalTicks);
-        if (interval >= current && clock.GetElapsedTime(Volatile.Read(ref wantedAt), now) < LongestInterval)
+        long notedAt = interval == current ? Volatile.Read(ref pacedAt) : Volatile.Read(ref wantedAt);
+        if (interval >= current && clock.GetElapsedTime(notedAt, now) < LongestInterval)
         {
             return;
         }
@@ -86,7 +93,11 @@ internal sealed class BoundedReads(Func<CancellationToken, ValueTask> barrier, T
         {
             starts = intervalTicks == long.MaxValue;
             Volatile.Write(ref wantedAt, now);
-            Volatile.Write(ref intervalTicks, Math.Min(intervalTicks, interval));
+            if (interval <= intervalTicks || clock.GetElapsedTime(pacedAt, now) >= IdleTimeout)
+            {
+                Volatile.Write(ref pacedAt, now);
+                Volatile.Write(ref intervalTicks, interval);
+            }
         }
 
         if (starts)

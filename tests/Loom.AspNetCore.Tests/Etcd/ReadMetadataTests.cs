@@ -63,6 +63,20 @@ internal sealed class ReadMetadataTests
         Assert.That(await ReadAsync(inTxn, Get(), "loom-read-scope", "keys"), Is.EqualTo(Waits));
     }
 
+    // Its header is a promise about the whole store too (R3).
+    [Test]
+    public async Task The_leader_of_an_election_is_read_after_the_writes_to_other_keys()
+    {
+        Assert.That(await ReadAsync(inTxn: false, Get()), Is.EqualTo("1"));
+        LoseQuorum();
+        node.Node.Lease = LeaseBesideWriteOf("other");
+
+        RpcException? refused = await Assert.ThrowsAsync<RpcException>(async () =>
+            await new Election.ElectionClient(node.Channel).LeaderAsync(new() { Name = ByteString.CopyFromUtf8("e") })
+        );
+        Assert.That(refused!.Status.Detail, Is.EqualTo(Waits));
+    }
+
     [TestCase("loom-max-age", "5", "'5'. Nothing was applied. Write one duration such as 500ms")]
     [TestCase("loom-max-age", "-1s", "'-1s'")]
     [TestCase("loom-max-age", "597h", "at most 596h")]

@@ -19,13 +19,7 @@ public sealed class ReadLeaseTests
     private long Now => cluster.Now / ReplicaCluster.Millisecond;
 
     [SetUp]
-    public void Start()
-    {
-        cluster = new ReplicaCluster(3, standbys: 1);
-        (leader, standby) = (cluster.WaitForLeader(), cluster.Nodes[3]);
-        cluster.Settle(leader);
-        SetDuration(Duration);
-    }
+    public void Start() => StartWith(null);
 
     [Test]
     public void Only_readers_hold_leases_and_only_for_a_while_after_their_last_read()
@@ -277,6 +271,36 @@ public sealed class ReadLeaseTests
         });
         Assert.That(seen, Has.Count.EqualTo(1024));
         Assert.That((seen[0], index), Is.EqualTo((lease.Index, lease.Index - 1024)));
+    }
+
+    [Test]
+    public void A_holder_whose_applier_pauses_keeps_a_bounded_number_of_bytes_and_waits_for_the_rest()
+    {
+        StartWith(options => options with { MaxApplyBytes = 64 });
+        Hold(standby);
+        standby.HoldApplier = true;
+        for (int i = 0; i < 500; i++)
+        {
+            _ = TimeOfWrite();
+            ReadLease lease = standby.Replica.Lease.Take()!;
+            List<PendingEntry> seen = [];
+            long index = lease.IndexFor(seen, static (entry, seen) =>
+            {
+                seen.Add(entry);
+                return false;
+            });
+            Assert.That(seen.Sum(entry => entry.Payload.Length), Is.LessThanOrEqualTo(16 * 64));
+            Assert.That(Math.Max(index, lease.Applied), Is.EqualTo(lease.Index - seen.Count));
+            Assert.That(seen.Select(one => one.Index), Is.EqualTo(seen.Select((_, back) => lease.Index - back)));
+        }
+    }
+
+    private void StartWith(Func<ReplicaOptions, ReplicaOptions>? configure)
+    {
+        cluster = new ReplicaCluster(3, standbys: 1, configure);
+        (leader, standby) = (cluster.WaitForLeader(), cluster.Nodes[3]);
+        cluster.Settle(leader);
+        SetDuration(Duration);
     }
 
     private void SetDuration(long milliseconds)

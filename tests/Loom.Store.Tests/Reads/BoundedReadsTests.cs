@@ -65,6 +65,21 @@ public sealed class BoundedReadsTests
         Assert.That((Volatile.Read(ref barriers), time.Timers), Is.EqualTo((1 + seconds, seconds)));
     }
 
+    [TestCase(false, 1000)]
+    [TestCase(true, 10)]
+    public async Task A_small_age_sets_the_pace_only_while_a_reader_asks_for_it(bool isRepeated, int milliseconds)
+    {
+        FakeTimeProvider time = new();
+        using BoundedReads reads = new(_ => ValueTask.CompletedTask, time);
+        for (int second = 0; second < 70; second++)
+        {
+            await reads.WaitAsync(second == 0 || (isRepeated && second == 30) ? TimeSpan.Zero : Age, default);
+            time.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.That(reads.Interval, Is.EqualTo(TimeSpan.FromMilliseconds(milliseconds)));
+    }
+
     [Test]
     public async Task Without_a_quorum_a_read_is_served_within_its_age_and_refused_beyond_it()
     {
