@@ -22,6 +22,17 @@ internal static class KeyText
         return text.ToString();
     }
 
+    public static byte[] Unescape(string text)
+    {
+        List<byte> part = new(text.Length);
+        for (int i = 0; i < text.Length; i += text[i] == '%' ? 3 : 1)
+        {
+            part.Add(text[i] == '%' ? Convert.FromHexString(text.AsSpan(i + 1, 2))[0] : (byte)text[i]);
+        }
+
+        return [.. part];
+    }
+
     /// <summary>The entity tag of a key is the revision of its last change.</summary>
     public static string TagOf(long modRevision) => modRevision.ToString(CultureInfo.InvariantCulture);
 

@@ -1,5 +1,6 @@
 using Loom.Orleans;
 using Loom.Orleans.Membership;
+using Loom.Orleans.Reminders;
 using Loom.Orleans.Storage;
 using Loom.Store;
 using Microsoft.Extensions.DependencyInjection;
@@ -99,6 +100,40 @@ public static class LoomOrleansExtensions
                 $"{options.Prefix}{KeyText.Escape(serviceId)}/grains/{KeyText.Escape(name)}/",
                 options.GrainStorageSerializer,
                 provider.GetRequiredService<IActivatorProvider>()
+            );
+        });
+        return builder;
+    }
+
+    /// <summary>Turns reminders on, and keeps them in the store, one key for each. Reads are linearizable.</summary>
+    /// <remarks>
+    /// A change that returns is flushed on a majority of the voters. Errors are the store's, and no write is repeated.
+    /// A silo that starts waits for a quorum until <see cref="ReminderOptions.InitializationTimeout"/> has passed.
+    /// </remarks>
+    /// <param name="builder">The silo.</param>
+    /// <param name="configure">Changes the settings.</param>
+    public static ISiloBuilder UseLoomReminderService(
+        this ISiloBuilder builder,
+        Action<LoomReminderOptions>? configure = null
+    )
+    {
+        LoomBuilder.ThrowIfAsync(configure);
+        ArgumentNullException.ThrowIfNull(builder);
+        IServiceCollection services = builder.Services;
+        services
+            .AddOptions<LoomReminderOptions>()
+            .Configure(options => configure?.Invoke(options))
+            .Validate(options => !string.IsNullOrEmpty(options.Prefix), EmptyPrefix)
+            .ValidateOnStart();
+        AllowErrors(services);
+        services.AddReminders();
+        services.AddSingleton<IReminderTable>(static provider =>
+        {
+            LoomReminderOptions options = provider.GetRequiredService<IOptions<LoomReminderOptions>>().Value;
+            string serviceId = provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+            return new StoreReminderTable(
+                provider.GetRequiredKeyedService<ILoomStore>(options.StoreName),
+                new ReminderKeys(options.Prefix, serviceId)
             );
         });
         return builder;

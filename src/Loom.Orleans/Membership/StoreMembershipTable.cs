@@ -13,30 +13,13 @@ namespace Loom.Orleans.Membership;
 internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptions options, ClusterOptions cluster)
     : IMembershipTable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
-
     private readonly TableKeys keys = new(options.Prefix, cluster.ServiceId, cluster.ClusterId);
 
-    /// <summary>A table without keys has the version 0, so nothing is written. The silos may have to form Loom's cluster first.</summary>
-    public async Task InitializeMembershipTableAsync(
+    /// <summary>A table without keys has the version 0, so nothing is written.</summary>
+    public Task InitializeMembershipTableAsync(
         bool tryInitTableVersion,
         CancellationToken cancellationToken = default
-    )
-    {
-        long until = Environment.TickCount64 + (long)options.StartTimeout.TotalMilliseconds;
-        while (true)
-        {
-            try
-            {
-                await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
-                return;
-            }
-            catch (LoomException exception) when (Passes(exception) && Environment.TickCount64 < until)
-            {
-                await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
-            }
-        }
-    }
+    ) => Quorum.WaitAsync(store, options.StartTimeout, cancellationToken);
 
     public async Task<MembershipTableData> ReadAllAsync(CancellationToken cancellationToken = default) =>
         TableOf(
@@ -139,14 +122,6 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => CleanupDefunctSiloEntriesAsync(beforeDate);
 
     public Task DeleteMembershipTableEntries(string clusterId) => DeleteMembershipTableEntriesAsync(clusterId);
-
-    private static bool Passes(LoomException exception) =>
-        exception.Code
-            is LoomErrorCode.NoQuorum
-                or LoomErrorCode.DeadlineExceeded
-                or LoomErrorCode.LeaderChanged
-                or LoomErrorCode.StateAwaited
-                or LoomErrorCode.Overloaded;
 
     private async Task<bool> WriteAsync(
         MembershipEntry entry,

@@ -8,6 +8,15 @@ public interface ICounter : IGrainWithStringKey
     Task<SiloAddress> WhereAsync();
 
     Task StoreTextAsync(int length);
+
+    /// <summary>Registers a reminder that ticks each second.</summary>
+    Task<IGrainReminder> RemindAsync();
+
+    /// <summary>How often the reminder has reached this activation.</summary>
+    Task<int> TicksAsync();
+
+    /// <summary>Unregisters the grain's reminders. Returns how many are left.</summary>
+    Task<int> ForgetAsync();
 }
 
 [GenerateSerializer]
@@ -22,8 +31,11 @@ public sealed class CounterState
 
 public sealed class Counter([PersistentState("count")] IPersistentState<CounterState> state, ILocalSiloDetails silo)
     : Grain,
-        ICounter
+        ICounter,
+        IRemindable
 {
+    private int ticks;
+
     public async Task<int> RaiseAsync(int to)
     {
         int before = state.State.Count;
@@ -38,5 +50,26 @@ public sealed class Counter([PersistentState("count")] IPersistentState<CounterS
     {
         state.State.Text = new string('x', length);
         return state.WriteStateAsync();
+    }
+
+    public Task<IGrainReminder> RemindAsync() =>
+        this.RegisterOrUpdateReminder("tick", TimeSpan.Zero, TimeSpan.FromSeconds(1));
+
+    public Task<int> TicksAsync() => Task.FromResult(ticks);
+
+    public async Task<int> ForgetAsync()
+    {
+        foreach (IGrainReminder reminder in await this.GetReminders())
+        {
+            await this.UnregisterReminder(reminder);
+        }
+
+        return (await this.GetReminders()).Count;
+    }
+
+    public Task ReceiveReminder(string reminderName, TickStatus status)
+    {
+        ticks++;
+        return Task.CompletedTask;
     }
 }

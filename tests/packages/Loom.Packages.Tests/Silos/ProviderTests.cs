@@ -34,7 +34,7 @@ internal sealed class ProviderTests
 
         // sample
         builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));
-        builder.UseOrleans(silo => silo.UseLoomClustering().AddLoomGrainStorageAsDefault());
+        builder.UseOrleans(silo => silo.UseLoomClustering().AddLoomGrainStorageAsDefault().UseLoomReminderService());
         // end
 
         builder.Services.Configure<ClusterOptions>(options =>

@@ -15,7 +15,7 @@ using Orleans.TestingHost;
 namespace Loom.Packages.Tests.Silos;
 
 /// <summary>
-/// Goal: Orleans goes on, and no grain forgets an acknowledged write, when members of Loom die. Method: two silos with a
+/// Goal: Orleans goes on, and no grain forgets an acknowledged write or a reminder, when members of Loom die. Method: two silos with a
 /// voter each, a node in its own process as the third voter, and a client with a standby. First the node is killed while it
 /// leads. Then a silo goes with its member, and Orleans has to declare it dead in the table.
 /// </summary>
@@ -59,7 +59,7 @@ internal sealed class TwoSilosTests
     }
 
     [Test]
-    public async Task Grains_keep_their_state_when_the_leader_is_killed_and_when_a_silo_dies_with_its_member()
+    public async Task Grains_keep_their_state_and_reminders_when_the_leader_is_killed_and_when_a_silo_dies_with_its_member()
     {
         List<ICounter> counters = [];
         HashSet<SiloAddress> used = [];
@@ -84,6 +84,8 @@ internal sealed class TwoSilosTests
         await RaiseAsync(counters, 3);
 
         StartNode();
+        await Task.WhenAll(counters.Select(counter => CallAsync(counter.RemindAsync)));
+        await AwaitTicksAsync(counters);
         await LetNodeLeadAsync();
         SiloHandle dying = cluster.Silos[1];
         string freed = ServicesOf(dying).GetRequiredService<IOptions<LoomOptions>>().Value.Name;
@@ -103,7 +105,11 @@ internal sealed class TwoSilosTests
         Assert.That(dead.Status, Is.EqualTo(SiloStatus.Dead));
         Assert.That(dead.SuspectTimes!.Select(vote => vote.Item1), Does.Contain(cluster.Silos[0].SiloAddress));
 
-        // Its successor opens the same directory, and joins under a new address.
+        // The silo that is left takes over the other's part of the ring, and finds those reminders only in the table.
+        await AwaitTicksAsync(counters);
+        Assert.That(await Task.WhenAll(counters.Select(counter => CallAsync(counter.ForgetAsync))), Is.All.Zero);
+
+        // The dead silo's successor opens the same directory, and joins under a new address.
         FreeNames.Enqueue(freed);
         await cluster.StartAdditionalSiloAsync();
         await Wait.UntilAsync(async () => (await CallAsync(() => gateways.GetGatewaysAsync())).Count == 2);
@@ -119,6 +125,16 @@ internal sealed class TwoSilosTests
         Assert.That(
             await Task.WhenAll(counters.Select(counter => CallAsync(() => counter.RaiseAsync(to)))),
             Is.All.InRange(to - 1, to)
+        );
+
+    /// <summary>Waits until each grain has received a tick after this call. A new activation counts from zero again.</summary>
+    private static Task AwaitTicksAsync(List<ICounter> counters) =>
+        Task.WhenAll(
+            counters.Select(async counter =>
+            {
+                int before = await CallAsync(counter.TicksAsync);
+                await Wait.UntilAsync(() => CallAsync(counter.TicksAsync), ticks => ticks > 0 && ticks != before);
+            })
         );
 
     /// <summary>Calls fail while a silo or a leader is missing. Callers repeat them.</summary>
@@ -215,7 +231,14 @@ internal sealed class TwoSilosTests
                 FreeNames.TryDequeue(out string? name) ? name : throw new InvalidOperationException("no member is free")
             );
             siloBuilder.Services.AddSingleton<TimeProvider, HurriedClock>();
-            siloBuilder.UseLoomClustering().AddLoomGrainStorageAsDefault();
+            siloBuilder.UseLoomClustering().AddLoomGrainStorageAsDefault().UseLoomReminderService();
+            siloBuilder.Configure<ReminderOptions>(options =>
+            {
+                options.MinimumReminderPeriod = TimeSpan.FromSeconds(1);
+
+                // A silo that has missed a reminder during a change of the ring finds it at its next refresh.
+                options.RefreshReminderListPeriod = TimeSpan.FromSeconds(5);
+            });
         }
 
         public void Configure(IConfiguration configuration, IClientBuilder clientBuilder)

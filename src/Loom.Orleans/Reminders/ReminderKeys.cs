@@ -1,0 +1,40 @@
+using System.Text;
+using Loom.Store;
+
+namespace Loom.Orleans.Reminders;
+
+/// <summary>
+/// The key of a reminder is TABLE/HASH/TYPE/KEY/NAME. The grain's hash has eight hexadecimal digits, so the order of the
+/// keys is that of Orleans' ring. The cluster id is no part of it: reminders outlive a cluster, as the state of grains does.
+/// </summary>
+internal sealed class ReminderKeys(string prefix, string serviceId)
+{
+    private readonly string table = $"{prefix}{KeyText.Escape(serviceId)}/reminders/";
+
+    public KeyRange All => KeyRange.Prefix(table);
+
+    public byte[] Row(GrainId grain, string name) => Encoding.UTF8.GetBytes(PrefixOf(grain) + KeyText.Escape(name));
+
+    public KeyRange Rows(GrainId grain) => KeyRange.Prefix(PrefixOf(grain));
+
+    /// <summary>The hashes in (begin, end]. Unless begin is less than end, they wrap around, so (x, x] is the whole ring.</summary>
+    public KeyRange[] Rows(uint begin, uint end) =>
+        begin < end ? [new(After(begin), After(end))] : [new(All.Start, After(end)), new(After(begin), All.End)];
+
+    /// <summary>The reverse of <see cref="Row"/>.</summary>
+    public static (GrainId Grain, string Name) Parse(ReadOnlySpan<byte> key)
+    {
+        string[] parts = Encoding.UTF8.GetString(key).Split('/');
+        return (
+            GrainId.Create(new GrainType(KeyText.Unescape(parts[^3])), new IdSpan(KeyText.Unescape(parts[^2]))),
+            Encoding.UTF8.GetString(KeyText.Unescape(parts[^1]))
+        );
+    }
+
+    private ReadOnlyMemory<byte> After(uint hash) => KeyRange.Prefix(PrefixOf(hash)).End;
+
+    private string PrefixOf(uint hash) => $"{table}{hash:X8}/";
+
+    private string PrefixOf(GrainId grain) =>
+        $"{PrefixOf(grain.GetUniformHashCode())}{KeyText.Escape(grain.Type.AsSpan())}/{KeyText.Escape(grain.Key.AsSpan())}/";
+}
