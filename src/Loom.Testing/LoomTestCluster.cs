@@ -37,7 +37,11 @@ public sealed class LoomTestCluster : IAsyncDisposable
     /// <inheritdoc cref="LoomTestStore.AdvanceAsync"/>
     /// <remarks>While there is no leader, the time does not count for leases, as in a real cluster.</remarks>
     public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken = default) =>
-        cluster.AdvanceAsync(by, cancellationToken);
+        cluster.AdvanceAsync(by, runsJobs: false, cancellationToken);
+
+    /// <inheritdoc cref="LoomTestStore.RunJobsAsync"/>
+    public Task RunJobsAsync(TimeSpan advance = default, CancellationToken cancellationToken = default) =>
+        cluster.AdvanceAsync(advance, runsJobs: true, cancellationToken);
 
     /// <summary>Another user of the store in a datacenter. It can die alone, and it dies with its datacenter.</summary>
     /// <exception cref="InvalidOperationException">The datacenter was killed.</exception>

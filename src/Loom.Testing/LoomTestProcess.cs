@@ -47,6 +47,6 @@ public sealed class LoomTestProcess
     public Task ResumeAsync(CancellationToken cancellationToken = default)
     {
         time.SetPaused(false);
-        return clock.AdvanceAsync(TimeSpan.Zero, cancellationToken);
+        return clock.AdvanceAsync(TimeSpan.Zero, runsJobs: false, cancellationToken);
     }
 }

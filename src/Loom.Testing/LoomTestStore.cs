@@ -42,7 +42,17 @@ public sealed class LoomTestStore : IAsyncDisposable
     /// <exception cref="ArgumentOutOfRangeException">The time is negative or too long. The clock has not moved.</exception>
     /// <exception cref="TimeoutException">The thread of a holder was blocked for a minute of real time.</exception>
     public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken = default) =>
-        cluster.AdvanceAsync(by, cancellationToken);
+        cluster.AdvanceAsync(by, runsJobs: false, cancellationToken);
+
+    /// <summary>
+    /// Waits until the workers that run have done all jobs that are due, also those that follow from them. Then it moves
+    /// the clock as <see cref="AdvanceAsync"/> does, and waits for the handlers at each step.
+    /// </summary>
+    /// <param name="advance">Default zero: the clock stands still, and retries that are due later do not run.</param>
+    /// <param name="cancellationToken">Stops the clock where it is.</param>
+    /// <exception cref="TimeoutException">A worker was busy for a minute of real time. A handler must not wait for this clock.</exception>
+    public Task RunJobsAsync(TimeSpan advance = default, CancellationToken cancellationToken = default) =>
+        cluster.AdvanceAsync(advance, runsJobs: true, cancellationToken);
 
     /// <summary>Another user of this store, which the test can kill or pause.</summary>
     public LoomTestProcess StartProcess() => cluster.StartProcess(Datacenter);

@@ -1,16 +1,12 @@
 using Loom.Store.Jobs;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
 
 /// <summary>Stores one schedule when the cluster can take it. The host's start does not wait: servers start in any order.</summary>
-internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, ILogger log) : BackgroundService
+internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, ILogger log) : JobService(jobs)
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
-
-    /// <inheritdoc cref="StoreStart.Opened"/>
-    public Task Opened { get; init; } = Task.CompletedTask;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -19,23 +15,21 @@ internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, IL
         {
             try
             {
-                await jobs.ScheduleAsync(
-                        schedule.Name,
-                        schedule.Cron,
-                        schedule.Payload,
-                        schedule.Options,
-                        stoppingToken
-                    )
-                    .ConfigureAwait(false);
+                if (!await Jobs.DeclareAsync(schedule, stoppingToken).ConfigureAwait(false))
+                {
+                    log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
+                }
+
                 return;
             }
             catch (LoomException exception)
             {
                 if (pause == LongestPause || !exception.MayRetryIfIdempotent)
                 {
-                    log.ScheduleRefused(schedule.Name, jobs.Name, exception.Message);
+                    log.ScheduleRefused(schedule.Name, Jobs.Name, exception.Message);
                 }
 
+                NoteBegun();
                 await Task.Delay(pause, stoppingToken).ConfigureAwait(false);
             }
             catch (ObjectDisposedException)

@@ -5,16 +5,13 @@ using Microsoft.Extensions.Hosting;
 namespace Loom.Store.Hosting;
 
 /// <summary>Runs the worker of one queue for as long as the host runs. A fault of the worker does not end the host.</summary>
-internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider services, JobWorkerOptions options)
-    : BackgroundService
-    where T : class, IJobHandler
+internal sealed class JobWorkerService(LoomJobs jobs, IServiceProvider services, QueueHandlers handlers)
+    : JobService(jobs)
 {
     private static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(10);
 
+    private readonly JobWorkerOptions options = handlers.OptionsIn(services);
     private readonly CancellationTokenSource abandon = new();
-
-    /// <inheritdoc cref="StoreStart.Opened"/>
-    public Task Opened { get; init; } = Task.CompletedTask;
 
     /// <summary>When the host's time is over, the jobs are given back while the store is still open.</summary>
     public override async Task StopAsync(CancellationToken cancellationToken)
@@ -45,7 +42,9 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
         {
             try
             {
-                await jobs.RunUntilAsync(HandleAsync, options, stop.Token, abandon.Token).ConfigureAwait(false);
+                Task running = Jobs.RunUntilAsync(HandleAsync, options, stop.Token, abandon.Token);
+                NoteBegun();
+                await running.ConfigureAwait(false);
             }
             catch (ObjectDisposedException)
             {
@@ -56,18 +55,11 @@ internal sealed class JobWorkerService<T>(LoomJobs jobs, IServiceProvider servic
             catch (Exception exception)
 #pragma warning restore CA1031
             {
-                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(exception, jobs.Name);
+                options.LoggerFactory?.CreateLogger(JobEvents.Category).WorkerEnded(exception, Jobs.Name);
                 await Task.Delay(RestartDelay, stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    private async Task HandleAsync(JobClaim job, CancellationToken token)
-    {
-        AsyncServiceScope scope = services.CreateAsyncScope();
-        await using (scope.ConfigureAwait(false))
-        {
-            await scope.ServiceProvider.GetRequiredService<T>().RunAsync(job, token).ConfigureAwait(false);
-        }
-    }
+    private Task HandleAsync(JobClaim job, CancellationToken token) => handlers.RunAsync(services, job, token);
 }

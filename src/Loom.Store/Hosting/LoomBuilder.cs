@@ -4,15 +4,13 @@ using System.Runtime.CompilerServices;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Store;
 
 /// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
-public sealed class LoomBuilder
+public sealed partial class LoomBuilder
 {
     internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
 
@@ -24,8 +22,7 @@ public sealed class LoomBuilder
 
     /// <summary>Finds this builder's store in a host that was built. Extensions use it, so they work with every store.</summary>
     /// <param name="provider">The services of the host.</param>
-    public ILoomStore GetStore(IServiceProvider provider) =>
-        Name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(Name);
+    public ILoomStore GetStore(IServiceProvider provider) => StoreIn(provider, Name);
 
     /// <summary>For extensions: refuses an async callback that sets options.</summary>
     /// <remarks>An async lambda compiles as an Action. What it sets after its first await would come too late.</remarks>
@@ -80,83 +77,6 @@ public sealed class LoomBuilder
     }
 
     /// <summary>
-    /// Makes this process a worker of a queue, from the start of the host to its stop. A host that stops gives its jobs
-    /// back at once. Those of a process that dies are taken over after <see cref="JobWorkerOptions.TimeToLive"/>.
-    /// </summary>
-    /// <param name="queue">The queue's name, as <see cref="LoomJobs"/> takes it.</param>
-    /// <param name="configure">Changes the settings.</param>
-    /// <typeparam name="T">The handler. It is added as a scoped service, unless the host has it already.</typeparam>
-    public LoomBuilder AddJobWorker<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        string queue,
-        Action<JobWorkerOptions>? configure = null
-    )
-        where T : class, IJobHandler
-    {
-        ThrowIfAsync(configure);
-        Jobs.JobKeys.CheckName(queue, nameof(queue));
-        JobWorkerOptions options = new();
-        configure?.Invoke(options);
-        options = options.Checked();
-        Services.TryAddScoped<T>();
-        Services.AddSingleton<IHostedService>(provider =>
-        {
-            options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
-            return new JobWorkerService<T>(new LoomJobs(GetStore(provider), queue), provider, options)
-            {
-                Opened = OpenedOf(provider),
-            };
-        });
-        return this;
-    }
-
-    /// <summary>
-    /// Adds a recurring job, as <see cref="LoomJobs.ScheduleAsync"/> does. The host stores it after its start, and tries
-    /// until the cluster has a quorum. Removing this call does not remove the schedule: <see cref="LoomJobs.UnscheduleAsync"/> does.
-    /// </summary>
-    /// <param name="queue">The queue that gets the jobs.</param>
-    /// <param name="name">The schedule's name in that queue.</param>
-    /// <param name="cron">Five fields, or six with seconds first.</param>
-    /// <param name="payload">The payload of each job.</param>
-    /// <param name="options">Time zone, catching up, priority and attempts.</param>
-    /// <exception cref="ArgumentException">At once: a name, the expression or the time zone is wrong.</exception>
-    public LoomBuilder AddJobSchedule(
-        string queue,
-        string name,
-        string cron,
-        ReadOnlyMemory<byte> payload = default,
-        JobScheduleOptions? options = null
-    )
-    {
-        Jobs.JobKeys.CheckName(queue, nameof(queue));
-        JobSchedule schedule = Jobs.Timetable.Checked(name, cron, payload, options, TimeProvider.System.GetUtcNow());
-        Services.AddSingleton<IHostedService>(provider => new JobScheduleService(
-            new LoomJobs(GetStore(provider), queue),
-            schedule,
-            provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobEvents.Category) ?? NullLogger.Instance
-        )
-        {
-            Opened = OpenedOf(provider),
-        });
-        return this;
-    }
-
-    /// <summary>Adds a recurring job whose payload is JSON.</summary>
-    /// <inheritdoc cref="AddJobSchedule(string, string, string, ReadOnlyMemory{byte}, JobScheduleOptions?)"/>
-    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    [OverloadResolutionPriority(-1)]
-    public LoomBuilder AddJobSchedule<T>(
-        string queue,
-        string name,
-        string cron,
-        T payload,
-        JobScheduleOptions? options = null
-    )
-    {
-        ArgumentNullException.ThrowIfNull(payload);
-        return AddJobSchedule(queue, name, cron, Typed.PlainValues.OfJob<T>().Serialize(payload), options);
-    }
-
-    /// <summary>
     /// Lets a host's configuration have the keys under a prefix: <c>config/Logging/Level</c> is <c>Logging:Level</c>.
     /// They are there from the moment at which the store is open, which is before hosted services start and after the
     /// host was built: what is read while it is built comes from its other sources. A member that has no data yet gets
@@ -178,6 +98,9 @@ public sealed class LoomBuilder
         Services.AddKeyedSingleton(StoreRegistration.KeyOf(Name), source);
         return this;
     }
+
+    private static ILoomStore StoreIn(IServiceProvider provider, string? name) =>
+        name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(name);
 
     private Task OpenedOf(IServiceProvider provider) =>
         provider.GetKeyedService<StoreStart>(StoreRegistration.KeyOf(Name))?.Opened ?? Task.CompletedTask;

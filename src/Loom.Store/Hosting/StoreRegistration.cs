@@ -65,8 +65,12 @@ internal static class StoreRegistration
     {
         string key = KeyOf(name);
         services.AddKeyedSingleton<StoreStart>(key);
+        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, queue) =>
+            LoomBuilder.QueueIn(provider, $"{queue}")
+        );
         if (name is null)
         {
+            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<LoomJobs>(LoomBuilder.DefaultQueue));
             services.TryAddSingleton<ILoomReplica>(provider => StartOf(provider, name).Store);
             services.TryAddSingleton<ILoomStore>(provider => provider.GetRequiredService<ILoomReplica>());
         }

@@ -3,14 +3,57 @@ using static Loom.Store.Conditions;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>Turns a job that the view proposes into a claim (J1). Null: another worker was first, or the job changed.</summary>
+/// <summary>Turns jobs that the view proposes into claims, in one entry (J1).</summary>
 internal sealed class Claimer(WorkerParts worker)
 {
+    /// <summary>With their own operations, so many stay well below the default limit of a transaction.</summary>
+    public const int MostInEntry = 64;
+
     private readonly ILoomStore store = worker.Store;
     private readonly JobKeys keys = worker.Keys;
     private Self? self;
 
-    public async ValueTask<JobClaim?> TryAsync(OpenJob job, CancellationToken token)
+    /// <summary>The claims that this worker has won. Other workers were first at the others, or those jobs have changed.</summary>
+    public async ValueTask<JobClaim[]> TryAsync(TakenJobs taken, CancellationToken token)
+    {
+        List<(OpenJob Job, JobRecord Record)> begun = [];
+        foreach (OpenJob job in taken.Jobs)
+        {
+            if (await PrepareAsync(job, token).ConfigureAwait(false) is { } record)
+            {
+                begun.Add((job, record));
+            }
+        }
+
+        if (begun.Count == 0)
+        {
+            return [];
+        }
+
+        RenewedLease lease = await worker.Lease.ForClaimAsync(token).ConfigureAwait(false);
+        try
+        {
+            return await ClaimAsync(begun, taken.LimitRevision, lease).ConfigureAwait(false);
+        }
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseNotFound)
+        {
+            await lease.LoseAsync("its lease has ended").ConfigureAwait(false);
+            worker.View.Offer(taken.Jobs);
+            return [];
+        }
+        catch (LoomException exception) when (exception.Outcome == Raft.WriteOutcome.Unknown)
+        {
+            // J3: the claims may stand, and no handler would ever end them.
+            await lease.LoseAsync("a claim got no response").ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private static JobRecord Died(JobRecord record) =>
+        record.Failed($"The worker {record.Worker} stopped answering during the last attempt.");
+
+    /// <summary>Null: the job does not begin now, because it may be what killed its last workers (J4).</summary>
+    private async ValueTask<JobRecord?> PrepareAsync(OpenJob job, CancellationToken token)
     {
         bool isTakeover = job.Record.State == JobState.Running;
         JobRecord record = isTakeover ? job.Record.Orphaned() : job.Record;
@@ -24,79 +67,94 @@ internal sealed class Claimer(WorkerParts worker)
         if (isTakeover && record.RunsAlone)
         {
             // The pause lets a supervisor bring the dead server back, before the job can end another one.
-            JobRecord waiting = Died(record).WaitingUntil(store.Time.GetUtcNow() + worker.Options.TakeoverDelay);
+            DateTimeOffset now = store.Time.GetUtcNow();
+            JobRecord waiting = Died(record).WaitingUntil(now + worker.Options.TakeoverDelay);
             await store
-                .TransactAsync(new(Free(job), JobWrites.Wait(keys, job.Id, waiting), []), null, token)
+                .TransactAsync(new(Free(job), JobWrites.Wait(keys, job.Id, waiting, now), []), null, token)
                 .ConfigureAwait(false);
             return null;
         }
 
-        RenewedLease lease = await worker.Lease.ForClaimAsync(token).ConfigureAwait(false);
-        try
-        {
-            return await ClaimAsync(job, record, lease).ConfigureAwait(false);
-        }
-        catch (LoomException exception) when (exception.Code == LoomErrorCode.LeaseNotFound)
-        {
-            await lease.LoseAsync("its lease has ended").ConfigureAwait(false);
-            worker.View.Offer(job);
-            return null;
-        }
-        catch (LoomException exception) when (exception.Outcome == Raft.WriteOutcome.Unknown)
-        {
-            // J3: the claim may stand, and no handler would ever end it.
-            await lease.LoseAsync("a claim got no response").ConfigureAwait(false);
-            throw;
-        }
+        return record;
     }
 
-    private static JobRecord Died(JobRecord record) =>
-        record.Failed($"The worker {record.Worker} stopped answering during the last attempt.");
-
     /// <summary>The caller's token has no part in this: a claim without a caller would stand for ever (J3).</summary>
-    private async ValueTask<JobClaim?> ClaimAsync(OpenJob job, JobRecord record, RenewedLease lease)
+    private async ValueTask<JobClaim[]> ClaimAsync(
+        List<(OpenJob Job, JobRecord Record)> jobs,
+        long limitRevision,
+        RenewedLease lease
+    )
     {
         (string name, long epoch) = self ??= Self.Of(
             await store.Maintenance.StatusAsync().ConfigureAwait(false),
             worker.Options
         );
-        JobRecord begun = record.Begun(name);
-        byte[] claimKey = keys.Claim[job.Id];
+        jobs = jobs.ConvertAll(one => (one.Job, one.Record.Begun(name)));
 
-        // Tells this try's claim from every other, also from an earlier one of the same worker.
+        // Tells this try's claims from every other, also from an earlier one of the same worker.
         byte[] mark = System.Text.Encoding.UTF8.GetBytes($"{name} {Random.Shared.NextInt64():x}");
-        Operation[] reads = [keys.Payload.Get(job.Id), keys.Progress.Get(job.Id)];
-        Transaction claim = new(
-            Free(job),
+        Transaction claims = new(
+            [Missing(keys.Paused), ModRevision(keys.Limit) == limitRevision],
             [
-                .. reads,
-                new PutOperation(claimKey, mark) { Lease = lease.Id },
-                new PutOperation(keys.Open[job.Id], begun.ToBytes()),
+                .. jobs.Select(one => Claim(one.Job, one.Record, mark, lease)),
+                .. limitRevision == 0
+                    ? []
+                    : (Operation[])[new PutOperation(keys.Limit, default) { IgnoreValue = true }],
             ],
             []
         );
         (TransactionResult result, bool inDoubt) = await IdempotentRetry
-            .RunAsync(() => store.TransactAsync(claim), lease, CancellationToken.None)
+            .RunAsync(() => store.TransactAsync(claims), lease, CancellationToken.None)
             .ConfigureAwait(false);
-        long revision = result.Revision.Number;
-        if (result.Succeeded ? result.Deduplicated : inDoubt)
+        if (!result.Succeeded)
         {
-            result = await FindOwnAsync(new([Value(claimKey) == mark], [.. reads, keys.Claim.Get(job.Id)], []), lease)
-                .ConfigureAwait(false);
-            revision = result.Succeeded ? JobReads.PairOf(result.Results[2])!.CreateRevision.Number : 0;
+            // The queue was paused, or another worker has claimed under its limit. The jobs may be unchanged.
+            worker.View.Offer(jobs.Select(one => one.Job));
         }
 
-        return result.Succeeded
-            ? new JobClaim(
-                new HeldJob(worker, job.Id, begun, lease, new FencingToken(epoch, new Revision(revision), claimKey)),
-                JobReads.PairOf(result.Results[0])?.Value ?? default,
-                JobReads.PairOf(result.Results[1])?.Value ?? default
-            )
-            : null;
+        bool isUnclear = inDoubt || result is { Succeeded: true, Deduplicated: true };
+        TransactionResult[] own = isUnclear
+            ? await Task.WhenAll(jobs.Select(one => FindOwnAsync(one.Job.Id, mark, lease))).ConfigureAwait(false)
+            : [.. result.Results.OfType<TransactionResult>()];
+        return
+        [
+            .. jobs.Zip(own)
+                .Where(one => one.Second.Succeeded)
+                .Select(one => Hold(one.First.Job.Id, one.First.Record, one.Second.Results)),
+        ];
+
+        JobClaim Hold(string id, JobRecord record, IReadOnlyList<OperationResult> read)
+        {
+            Revision revision = isUnclear ? JobReads.PairOf(read[2])!.CreateRevision : result.Revision;
+            return new JobClaim(
+                new HeldJob(worker, id, record, lease, new FencingToken(epoch, revision, keys.Claim[id])),
+                JobReads.PairOf(read[0])?.Value ?? default,
+                JobReads.PairOf(read[1])?.Value ?? default
+            );
+        }
     }
 
-    private async ValueTask<TransactionResult> FindOwnAsync(Transaction read, RenewedLease lease)
+    private NestedOperation Claim(OpenJob job, JobRecord begun, byte[] mark, RenewedLease lease) =>
+        new(
+            new Transaction(
+                Free(job),
+                [
+                    keys.Payload.Get(job.Id),
+                    keys.Progress.Get(job.Id),
+                    new PutOperation(keys.Claim[job.Id], mark) { Lease = lease.Id },
+                    keys.Open.Put(job.Id, begun.ToBytes()),
+                ],
+                []
+            )
+        );
+
+    private async Task<TransactionResult> FindOwnAsync(string id, byte[] mark, RenewedLease lease)
     {
+        Transaction read = new(
+            [Value(keys.Claim[id]) == mark],
+            [keys.Payload.Get(id), keys.Progress.Get(id), keys.Claim.Get(id)],
+            []
+        );
         try
         {
             return (
@@ -114,10 +172,11 @@ internal sealed class Claimer(WorkerParts worker)
     /// <summary>The worker of the last attempt died. The job may be what killed it, so it is not begun again.</summary>
     private async ValueTask PutAsideAsync(OpenJob job, JobRecord record, CancellationToken token)
     {
-        Operation[] writes = JobWrites.PutAside(keys, job.Id, record.Ended(JobState.Dead, store.Time.GetUtcNow()));
+        JobRecord dead = record.Ended(JobState.Dead, store.Time.GetUtcNow());
+        Operation[] writes = JobWrites.PutAside(keys, job.Id, dead);
         if ((await store.TransactAsync(new(Free(job), writes, []), null, token).ConfigureAwait(false)).Succeeded)
         {
-            worker.Log.JobIsDead(job.Id, keys.Queue, record.Attempts, record.Error);
+            await worker.DiedAsync(job.Id, dead, token).ConfigureAwait(false);
         }
     }
 

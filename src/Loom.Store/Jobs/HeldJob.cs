@@ -56,19 +56,37 @@ internal sealed class HeldJob : IAsyncDisposable
     public ValueTask<TransactionResult> CompleteAsync(Transaction own, CancellationToken token) =>
         EndAsync(() => FinishAsync(own, token));
 
-    public async ValueTask FailAsync(string error, bool retry, CancellationToken token)
+    /// <summary>What the completion stores for the steps after this job, and for callers that await it.</summary>
+    public ReadOnlyMemory<byte> Result { get; set; }
+
+    /// <summary>The writes of the steps that the completion adds; null: none.</summary>
+    public Operation? Steps { get; set; }
+
+    public async ValueTask FailAsync(string error, Exception? cause, bool retry, CancellationToken token)
     {
         DateTimeOffset now = worker.Store.Time.GetUtcNow();
         JobRecord failed = Record.Failed(error) with { Deaths = 0 };
-        bool again = retry && Record.HasAttemptsLeft;
-        Operation[] writes = again
-            ? JobWrites.Wait(Keys, Id, failed.WaitingUntil(now + worker.Options.DelayAfter(Record.Attempts)))
-            : JobWrites.PutAside(Keys, Id, failed.Ended(JobState.Dead, now));
-        await EndAsync(() => LeaveAsync(writes, token)).ConfigureAwait(false);
-        if (!again)
+        if (
+            retry
+            && Record.HasAttemptsLeft
+            && worker.RetryDelayOf(failed.ToInfo(Keys.Queue, Id, JobState.Running), cause) is { } delay
+        )
         {
-            worker.Log.JobIsDead(Id, Keys.Queue, Record.Attempts, failed.Error);
+            await WaitAsync(failed, delay, token).ConfigureAwait(false);
+            return;
         }
+
+        JobRecord dead = failed.Ended(JobState.Dead, now);
+        await EndAsync(() => LeaveAsync(JobWrites.PutAside(Keys, Id, dead), token)).ConfigureAwait(false);
+        await worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the claim, and the job waits.</summary>
+    public async ValueTask WaitAsync(JobRecord record, TimeSpan delay, CancellationToken token)
+    {
+        DateTimeOffset now = worker.Store.Time.GetUtcNow();
+        Operation[] writes = JobWrites.Wait(Keys, Id, record.WaitingUntil(now + delay), now);
+        await EndAsync(() => LeaveAsync(writes, token)).ConfigureAwait(false);
     }
 
     /// <summary>J3: whatever fails here, the claim does not outlive its holder under a lease that is renewed.</summary>
@@ -84,7 +102,8 @@ internal sealed class HeldJob : IAsyncDisposable
         // A store without space refuses the put, and takes the delete. The attempt counts then.
         if (
             stands
-            && !await TryLeaveAsync(JobWrites.Wait(Keys, Id, Record.GivenBack())).ConfigureAwait(false)
+            && !await TryLeaveAsync(JobWrites.Wait(Keys, Id, Record.GivenBack(), Store.Time.GetUtcNow()))
+                .ConfigureAwait(false)
             && !await TryLeaveAsync([Keys.Claim.Delete(Id)]).ConfigureAwait(false)
         )
         {
@@ -103,7 +122,7 @@ internal sealed class HeldJob : IAsyncDisposable
             if (phase != Phase.Held)
             {
                 throw new InvalidOperationException(
-                    $"The claim of the job {Id} was already completed, failed or given back. Nothing was written."
+                    $"The claim of the job {Id} was already completed, failed, postponed or given back. Nothing was written."
                 );
             }
 
@@ -151,18 +170,11 @@ internal sealed class HeldJob : IAsyncDisposable
         long revision;
         try
         {
-            TransactionResult read = await Retries
-                .RunAsync(
-                    () => worker.Store.TransactAsync(new([], [Keys.Open.Get(Id), Keys.Ended.Get(Id)], []), null, token),
-                    token
-                )
+            JobReads reads = new((read, ct) => worker.Store.TransactAsync(read, null, ct), Keys);
+            (job, _, Revision at) = await Retries
+                .RunAsync(() => reads.JobAsync(Id, [], token), token)
                 .ConfigureAwait(false);
-            KeyValue? ended = JobReads.PairOf(read.Results[1]);
-            job =
-                ended is not null ? StoredJob.Ended(ended)
-                : JobReads.PairOf(read.Results[0]) is { } open ? StoredJob.Open(open, isClaimed: false)
-                : null;
-            revision = ended?.ModRevision.Number ?? 0;
+            revision = job is { IsOpen: false } ? job.Unchanged.Number : at.Number;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {
@@ -211,25 +223,28 @@ internal sealed class HeldJob : IAsyncDisposable
     }
 
     /// <summary>Null: the fence has refused it.</summary>
-    private async ValueTask<TransactionResult?> TryFinishAsync(Transaction own, CancellationToken token)
+    private async ValueTask<TransactionResult?> TryFinishAsync(Transaction caller, CancellationToken token)
     {
-        JobRecord done = Record.Ended(JobState.Done, Store.Time.GetUtcNow()) with
-        {
-            Claim = fence.Token.Revision.Number,
-        };
-        Transaction Whole(long keeper) =>
-            own with
-            {
-                Success = [.. own.Success, .. JobWrites.Finish(Keys, Id, done, keeper)],
-            };
+        DateTimeOffset now = Store.Time.GetUtcNow();
+        JobRecord own = Record with { Claim = fence.Token.Revision.Number, Deaths = 0 };
+        JobRecord done = own.Ended(JobState.Done, now);
         try
         {
+            if (Record.IsStep || Steps is not null)
+            {
+                Operation[] writes = Record.IsStep
+                    ? JobWrites.FinishStep(Keys, Id, done, Result)
+                    : [.. JobWrites.BecomeGraph(Keys, Id, own, Result, now), .. JobWrites.ClearSteps(Keys, Id)];
+                return await SendAsync(caller, Steps is null ? writes : [.. writes, Steps], token)
+                    .ConfigureAwait(false);
+            }
+
             return await SharedLeases
                 .WriteAsync(
                     Store,
                     Keys.Ended.Text(""),
                     worker.Options.KeepDone,
-                    keeper => Fenced.TransactAsync(Whole(keeper), token),
+                    keeper => SendAsync(caller, JobWrites.Finish(Keys, Id, done, Result, keeper), token),
                     token
                 )
                 .ConfigureAwait(false);
@@ -238,6 +253,26 @@ internal sealed class HeldJob : IAsyncDisposable
         {
             return null;
         }
+    }
+
+    /// <summary>A completion without the caller's own writes meets no other, so it can share an entry.</summary>
+    private async ValueTask<TransactionResult> SendAsync(
+        Transaction caller,
+        Operation[] writes,
+        CancellationToken token
+    )
+    {
+        if (caller is not { Compares: [], Success: [], Failure: [] } || token.CanBeCanceled)
+        {
+            return await Fenced
+                .TransactAsync(caller with { Success = [.. caller.Success, .. writes] }, token)
+                .ConfigureAwait(false);
+        }
+
+        TransactionResult result = await worker
+            .Completions.RunAsync(new([fence.Stands], writes, []))
+            .ConfigureAwait(false);
+        return result.Succeeded ? result : throw FenceErrors.FenceLost(fence.Token);
     }
 
     private void NoteGone()

@@ -94,7 +94,7 @@ public sealed class JobClaim : IAsyncDisposable
     /// <summary>Completes the job and writes its results in one transaction, which is applied at most once.</summary>
     /// <param name="build">
     /// Reads and writes. It may be async and may run several times, as in <c>CommitAsync</c>. The job takes one
-    /// condition and five operations of the transaction's limit.
+    /// condition and up to ten operations of the transaction's limit.
     /// </param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>If the conditions did not hold, it has not succeeded, and the worker still holds the job.</returns>
@@ -125,11 +125,89 @@ public sealed class JobClaim : IAsyncDisposable
     public ValueTask FailAsync(string error, bool retry = true, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(error);
-        return Held.FailAsync(error, retry, cancellationToken);
+        return Held.FailAsync(error, cause: null, retry, cancellationToken);
+    }
+
+    /// <summary>Ends this attempt without counting it. The job runs again after the delay, from its last progress.</summary>
+    /// <param name="delay">From zero to 100 years.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    /// <exception cref="FenceLostException">The claim has ended; not applied.</exception>
+    public ValueTask PostponeAsync(TimeSpan delay, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, JobRecord.LongestWait);
+        return Held.WaitAsync(Held.Record.GivenBack() with { Deaths = 0 }, delay, cancellationToken);
+    }
+
+    /// <summary>
+    /// Sets what the completion stores as the job's result. Later steps read it, and so do callers that await the job.
+    /// Nothing is written before the completion, and an attempt that fails leaves no result.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The job has ended.</exception>
+    public void SetResult(ReadOnlyMemory<byte> result)
+    {
+        RequireOpen();
+        Held.Result = result.ToArray();
+    }
+
+    /// <summary>
+    /// Sets the steps that the completion adds. The steps that wait for this job then wait for those too. A job that is
+    /// no step becomes their graph. Nothing is written before the completion.
+    /// </summary>
+    /// <param name="steps">They wait only for each other. Their ids are this job's, then <c>/:</c>, then their names.</param>
+    /// <exception cref="ArgumentException">The steps wait in a cycle or for an unknown one.</exception>
+    /// <exception cref="InvalidOperationException">The job has ended, has added steps already, or may not add these.</exception>
+    public void AddSteps(JobGraph steps)
+    {
+        ArgumentNullException.ThrowIfNull(steps);
+        RequireOpen();
+        string? wrong =
+            Held.Steps is not null ? "has added steps already. Put all into one graph"
+            : Held.Record.RunsOnFailure ? "runs after its graph has failed, so it cannot add steps. Enqueue another job"
+            : Held.Record.IsStep && steps.HasFailureStep ? "is a step, and only the whole graph has a step for failures"
+            : null;
+        if (wrong is not null)
+        {
+            throw new InvalidOperationException($"The job {Id} {wrong}. Nothing was added.");
+        }
+
+        Held.Steps = steps.IsEmpty ? null : steps.ToWrites(Held.Keys, Id, Held.Record, Held.Store.Time.GetUtcNow());
+    }
+
+    /// <summary>The result of another step. Empty: it has set none.</summary>
+    /// <param name="step">The name of a step that was added together with this one. For a step of that one: <c>name/:other</c>.</param>
+    /// <param name="cancellationToken">Stops the reading.</param>
+    /// <returns>Null: that step is not done. A step that this one waits for is always done.</returns>
+    /// <exception cref="ArgumentException">This job is no step, or its graph has no such step.</exception>
+    public async ValueTask<ReadOnlyMemory<byte>?> GetResultAsync(
+        string step,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(step);
+        JobDetails? other = Held.Record.IsStep
+            ? await new LoomJobs(Held.Store, Held.Keys.Queue)
+                .GetAsync(JobKeys.SiblingOf(Id, step), cancellationToken)
+                .ConfigureAwait(false)
+            : null;
+        return other is null
+                ? throw new ArgumentException($"The job {Id} has no step '{step}' beside it.", nameof(step))
+            : other.Info.State == JobState.Done ? other.Result
+            : default(ReadOnlyMemory<byte>?);
     }
 
     /// <summary>Gives the job back unless it has ended. Never throws; without a quorum it waits for the lease's end.</summary>
     public ValueTask DisposeAsync() => Held.DisposeAsync();
+
+    private void RequireOpen()
+    {
+        if (Held.HasEnded)
+        {
+            throw new InvalidOperationException(
+                $"The job {Id} has ended. Call this before its completion. Nothing was written."
+            );
+        }
+    }
 
     private ValueTask<TransactionResult> CommitStepAsync(
         ReadOnlyMemory<byte> progress,

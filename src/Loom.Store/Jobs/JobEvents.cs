@@ -16,4 +16,7 @@ internal static class JobEvents
     public static readonly EventId HandlerThrewLate = new(3107, nameof(HandlerThrewLate));
     public static readonly EventId WorkerEnded = new(3108, nameof(WorkerEnded));
     public static readonly EventId JobGivenBack = new(3109, nameof(JobGivenBack));
+    public static readonly EventId TimersRefused = new(3110, nameof(TimersRefused));
+    public static readonly EventId JobHookFailed = new(3111, nameof(JobHookFailed));
+    public static readonly EventId ScheduleNotPutBack = new(3112, nameof(ScheduleNotPutBack));
 }

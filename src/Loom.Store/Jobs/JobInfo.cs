@@ -6,6 +6,27 @@ namespace Loom.Store;
 /// <param name="State">Where the job stands.</param>
 public sealed record JobInfo(string Queue, string Id, JobState State)
 {
+    private readonly Names after = new([]);
+
+    /// <summary>What the payload is, and so which handler runs the job. Null: it has no kind.</summary>
+    public string? Kind { get; init; }
+
+    /// <summary>See <see cref="JobOptions.ConcurrencyKey"/>. Null: it has none.</summary>
+    public string? ConcurrencyKey { get; init; }
+
+    /// <summary>The job has steps, and ends when they have. <see cref="LoomJobs.ListStepsAsync"/> gives them.</summary>
+    public bool IsGraph { get; init; }
+
+    /// <summary>For a step: the id of its graph. Null: the job is no step.</summary>
+    public string? Graph { get; init; }
+
+    /// <summary>For a step: the names of the steps that it waits for.</summary>
+    public IReadOnlyList<string> After
+    {
+        get => after.Items;
+        init => after = new(value);
+    }
+
     /// <summary>A higher priority goes first.</summary>
     public int Priority { get; init; }
 
@@ -32,4 +53,12 @@ public sealed record JobInfo(string Queue, string Id, JobState State)
 
     /// <summary>Why the last failed attempt failed, in at most 2,000 characters. Null: none has failed.</summary>
     public string? Error { get; init; }
+
+    /// <summary>Makes two infos equal whose lists have the same names.</summary>
+    private readonly record struct Names(IReadOnlyList<string> Items)
+    {
+        public bool Equals(Names other) => Items.SequenceEqual(other.Items);
+
+        public override int GetHashCode() => Items.Count;
+    }
 }

@@ -68,6 +68,32 @@ internal static class JobLog
             message
         );
 
+    public static void TimersRefused(this ILogger log, string queue, string message) =>
+        log.LogWarning(
+            JobEvents.TimersRefused,
+            "This worker cannot release delayed jobs and steps of {Queue}, and keeps trying: {Message}",
+            queue,
+            message
+        );
+
+    public static void HookFailed(this ILogger log, Exception failure, string hook, string job, string queue) =>
+        log.LogWarning(
+            JobEvents.JobHookFailed,
+            failure,
+            "{Hook} threw for the job {Job} in {Queue}. The worker goes on without it.",
+            hook,
+            job,
+            queue
+        );
+
+    public static void ScheduleNotPutBack(this ILogger log, string schedule, string queue) =>
+        log.LogWarning(
+            JobEvents.ScheduleNotPutBack,
+            "The schedule {Schedule} in {Queue} was changed or removed after a host declared it as this one does. It stays so. To put it back, raise JobScheduleOptions.Version.",
+            schedule,
+            queue
+        );
+
     public static void FailedAfterEnd(this ILogger log, Exception failure, string job, string queue) =>
         log.LogWarning(
             JobEvents.HandlerThrewLate,

@@ -45,56 +45,89 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         return names;
     }
 
+    public static RangeOperation Count(KeyRange range) => new(new RangeQuery(range) { CountOnly = true });
+
     /// <summary>The job, and after it the results of <paramref name="more"/>, all at one revision.</summary>
-    public async ValueTask<(StoredJob? Job, KeyValue?[] More)> JobAsync(
+    public async ValueTask<(StoredJob? Job, OperationResult[] More, Revision Revision)> JobAsync(
         string id,
         Operation[] more,
         CancellationToken token
     )
     {
-        TransactionResult read = await run(
-                new Transaction([], [keys.Open.Get(id), keys.Claim.Get(id), keys.Ended.Get(id), .. more], []),
-                token
-            )
-            .ConfigureAwait(false);
-        KeyValue?[] pairs = [.. read.Results.Select(PairOf)];
+        Operation[] reads = [keys.Open.Get(id), keys.Claim.Get(id), keys.Parked.Get(id), keys.Ended.Get(id), .. more];
+        TransactionResult read = await run(new Transaction([], reads, []), token).ConfigureAwait(false);
         StoredJob? job =
-            pairs[0] is { } open ? StoredJob.Open(open, isClaimed: pairs[1] is not null)
-            : pairs[2] is { } ended ? StoredJob.Ended(ended)
+            PairOf(read.Results[0]) is { } open ? StoredJob.Open(id, open, PairOf(read.Results[1]) is not null)
+            : PairOf(read.Results[2]) is { } parked ? StoredJob.Parked(id, parked)
+            : PairOf(read.Results[3]) is { } ended ? StoredJob.Ended(id, ended)
             : null;
-        return (job, pairs[3..]);
+        return (job, [.. read.Results.Skip(4)], read.Revision);
     }
 
-    public async IAsyncEnumerable<JobInfo> JobsAsync(JobState? state, [EnumeratorCancellation] CancellationToken token)
+    /// <summary>A job and its steps at one revision.</summary>
+    public async ValueTask<(StoredJob? Job, List<StoredJob> Steps)> GraphAsync(string id, CancellationToken token)
     {
-        long revision = 0;
-        if (state is null or JobState.Waiting or JobState.Running)
+        Operation[] counts =
+        [
+            .. ((JobKeys.Family[])[keys.Open, keys.Parked, keys.Ended, keys.Claim]).Select(one =>
+                Count(one.StepsOf(id))
+            ),
+        ];
+        (StoredJob? job, OperationResult[] counted, Revision revision) = await JobAsync(id, counts, token)
+            .ConfigureAwait(false);
+        List<StoredJob> steps = [];
+        if (counted.Any(one => ((RangeResult)one).Count > 0))
         {
-            KeyRange[] later = state is null ? [keys.Claim.All, keys.Ended.All] : [keys.Claim.All];
-            await foreach (RangeResult page in PagesAsync(keys.Open.All, revision, token, later).ConfigureAwait(false))
+            await foreach (
+                StoredJob step in JobsAsync(null, one => one.StepsOf(id), revision.Number, token).ConfigureAwait(false)
+            )
+            {
+                // An older version let a caller choose an id that looks like that of a step.
+                if (step.Record.IsStep)
+                {
+                    steps.Add(step);
+                }
+            }
+        }
+
+        return (job, steps);
+    }
+
+    /// <summary>At one revision: the jobs that may run, then the parked ones, then those that have ended.</summary>
+    /// <param name="state">Null: all.</param>
+    /// <param name="rangeOf">Which keys of a family to read.</param>
+    /// <param name="revision">0: the newest.</param>
+    /// <param name="token">Stops the reading.</param>
+    public async IAsyncEnumerable<StoredJob> JobsAsync(
+        JobState? state,
+        Func<JobKeys.Family, KeyRange> rangeOf,
+        long revision,
+        [EnumeratorCancellation] CancellationToken token
+    )
+    {
+        JobKeys.Family[] families = state switch
+        {
+            null => [keys.Open, keys.Parked, keys.Ended],
+            JobState.Waiting or JobState.Running => [keys.Open, keys.Parked],
+            _ => [keys.Ended],
+        };
+        KeyRange[] all = [rangeOf(keys.Claim), .. families.Select(rangeOf)];
+        foreach (JobKeys.Family family in families)
+        {
+            await foreach (RangeResult page in PagesAsync(rangeOf(family), revision, token, all).ConfigureAwait(false))
             {
                 revision = revision == 0 ? page.Revision.Number : revision;
                 HashSet<string?> claimed = await ClaimedAsync(page.Pairs, revision, token).ConfigureAwait(false);
                 foreach (KeyValue pair in page.Pairs)
                 {
-                    string? id = keys.Open.IdOf(pair.Key);
-                    if (Shown(id, StoredJob.Open(pair, claimed.Contains(id)), state) is { } info)
+                    StoredJob? job =
+                        family.IdOf(pair.Key) is not { } id ? null
+                        : family == keys.Open ? StoredJob.Open(id, pair, claimed.Contains(id))
+                        : family == keys.Parked ? StoredJob.Parked(id, pair)
+                        : StoredJob.Ended(id, pair);
+                    if (job is not null && (state is null || state == job.State))
                     {
-                        yield return info;
-                    }
-                }
-            }
-        }
-
-        if (state is not (JobState.Waiting or JobState.Running))
-        {
-            await foreach (RangeResult page in PagesAsync(keys.Ended.All, revision, token).ConfigureAwait(false))
-            {
-                foreach (KeyValue pair in page.Pairs)
-                {
-                    if (Shown(keys.Ended.IdOf(pair.Key), StoredJob.Ended(pair), state) is { } info)
-                    {
-                        yield return info;
+                        yield return job;
                     }
                 }
             }
@@ -133,7 +166,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
         }
     }
 
-    private static async ValueTask<RangeResult> RangeAsync(
+    public static async ValueTask<RangeResult> RangeAsync(
         TransactionRunner run,
         RangeQuery query,
         CancellationToken token,
@@ -141,17 +174,11 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
     )
     {
         // The second branch never runs. But a read by a lease also waits for the writes to its keys (G7).
-        Operation[] awaited =
-        [
-            .. later.Select(range => new RangeOperation(new RangeQuery(range) { CountOnly = true })),
-        ];
+        Operation[] awaited = [.. later.Select(Count)];
         TransactionResult read = await run(new Transaction([], [new RangeOperation(query)], awaited), token)
             .ConfigureAwait(false);
         return (RangeResult)read.Results[0] with { Revision = read.Revision };
     }
-
-    private JobInfo? Shown(string? id, StoredJob job, JobState? wanted) =>
-        id is not null && (wanted is null || wanted == job.State) ? job.Record.ToInfo(keys.Queue, id, job.State) : null;
 
     private async ValueTask<HashSet<string?>> ClaimedAsync(
         IReadOnlyList<KeyValue> open,

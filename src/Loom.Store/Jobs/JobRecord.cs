@@ -35,12 +35,46 @@ internal sealed record JobRecord
 
     public DateTimeOffset? EndedAt { get; init; }
 
+    /// <summary>The time of the timer that forgets a job which has ended. Null: it has a lease, or no worker has set it yet.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
     public string? Worker { get; init; }
 
     public string? Error { get; init; }
 
     /// <summary>The claim that completed the job. By it a worker that got no response recognises its own write.</summary>
     public long Claim { get; init; }
+
+    public string? Kind { get; init; }
+
+    public TimeSpan? Timeout { get; init; }
+
+    public string? ConcurrencyKey { get; init; }
+
+    public int ConcurrencyLimit { get; init; }
+
+    /// <summary>Orders the jobs of one concurrency key that one transaction has enqueued.</summary>
+    public long Sequence { get; init; }
+
+    /// <summary>The W3C <c>traceparent</c> of the enqueue.</summary>
+    public string? Trace { get; init; }
+
+    /// <summary>No handler runs this job any more. It stays parked until its steps have ended (J7).</summary>
+    public bool IsGraph { get; init; }
+
+    public bool IsStep { get; init; }
+
+    /// <summary>The names of the steps that this step waits for.</summary>
+    public IReadOnlyList<string>? After { get; init; }
+
+    /// <summary>Of a step: it counts from the end of the steps that it waits for.</summary>
+    public TimeSpan Delay { get; init; }
+
+    /// <summary>This step runs only when its graph has failed.</summary>
+    public bool RunsOnFailure { get; init; }
+
+    /// <summary>How often the graph was retried. A step that failed in an earlier round runs again.</summary>
+    public int Round { get; init; }
 
     public bool HasAttemptsLeft => Attempts < MaxAttempts;
 
@@ -81,6 +115,7 @@ internal sealed record JobRecord
 
     public JobRecord TakenOver() => this with { Takeovers = Takeovers + 1 };
 
+    /// <summary>The attempt does not count.</summary>
     public JobRecord GivenBack() => this with { State = JobState.Waiting, Attempts = Attempts - 1 };
 
     public JobRecord WaitingUntil(DateTimeOffset? due) => this with { State = JobState.Waiting, DueAt = due };
@@ -107,6 +142,7 @@ internal sealed record JobRecord
             Deaths = 0,
             MaxAttempts = Math.Max(1, MaxAttempts),
             EndedAt = null,
+            ExpiresAt = null,
         };
 
     public JobInfo ToInfo(string queue, string id, JobState state) =>
@@ -121,5 +157,10 @@ internal sealed record JobRecord
             EndedAt = EndedAt,
             Worker = Worker,
             Error = Error,
+            Kind = Kind,
+            ConcurrencyKey = ConcurrencyKey,
+            Graph = IsStep ? JobKeys.GraphOf(id) : null,
+            IsGraph = IsGraph,
+            After = After ?? [],
         };
 }

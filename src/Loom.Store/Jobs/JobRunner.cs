@@ -1,3 +1,6 @@
+using System.Runtime.ExceptionServices;
+using DotNext.Threading;
+
 namespace Loom.Store.Jobs;
 
 /// <summary>Runs a handler for each job that a worker claims, and ends the job as the handler ended.</summary>
@@ -14,7 +17,8 @@ internal sealed class JobRunner(
     private const long ComplaintMilliseconds = 10_000;
 
     private readonly WorkerParts parts = worker.Parts;
-    private readonly WorkerLoad load = new(worker.Parts.View.JobsChanged);
+    private readonly WorkerLoad load = worker.OpenLoad();
+    private ExceptionDispatchInfo? failure;
     private long nextComplaint;
 
     /// <summary>After a stop it claims no more jobs, and cancels the handlers when their time to drain is over.</summary>
@@ -27,10 +31,19 @@ internal sealed class JobRunner(
         );
         await Task.WhenAll(
                 Enumerable
-                    .Range(0, parts.Options.Concurrency)
-                    .Select(_ => Task.Run(() => ClaimAndRunAsync(ending, drained.Token), CancellationToken.None))
+                    .Range(0, parts.Senders)
+                    .Select(_ =>
+                        Task.Run(() => GuardAsync(ClaimAllAsync(ending, drained.Token), ending), CancellationToken.None)
+                    )
             )
             .ConfigureAwait(false);
+        AsyncStateTracker changes = parts.View.JobsChanged;
+        for (AsyncStateTracker.Token seen = changes.CurrentState; !load.IsIdle; seen = changes.CurrentState)
+        {
+            await changes.WaitNextAsync(seen, CancellationToken.None).ConfigureAwait(false);
+        }
+
+        failure?.Throw();
     }
 
     /// <summary>A store that is full or damaged takes claims again when its operator has acted.</summary>
@@ -41,35 +54,55 @@ internal sealed class JobRunner(
                 or LoomErrorCode.TooManyLeases
                 or LoomErrorCode.AuthRevisionOld;
 
-    private async Task ClaimAndRunAsync(CancellationTokenSource ending, CancellationToken drained)
+    private async Task ClaimAllAsync(CancellationTokenSource ending, CancellationToken drained)
     {
-        try
+        while (true)
         {
-            while (true)
+            foreach (JobClaim job in await ClaimAsync(ending.Token).ConfigureAwait(false))
             {
-                JobClaim job = await ClaimAsync(ending.Token).ConfigureAwait(false);
-                try
-                {
-                    ending.Token.ThrowIfCancellationRequested();
-                    Exception? exception = await HandleAsync(job, drained).ConfigureAwait(false);
-                    await SettleAsync(job, exception, ending.Token).ConfigureAwait(false);
-                }
-                finally
-                {
-                    await job.DisposeAsync().ConfigureAwait(false);
-                    load.Leave(job.Held.Record.RunsAlone);
-                }
+                _ = Task.Run(
+                    async () =>
+                    {
+                        await GuardAsync(RunOneAsync(job, drained, ending.Token), ending).ConfigureAwait(false);
+                        load.Leave(job.Held.Record.RunsAlone);
+                    },
+                    CancellationToken.None
+                );
             }
-        }
-        catch (OperationCanceledException) when (ending.IsCancellationRequested) { }
-        catch
-        {
-            await ending.CancelAsync().ConfigureAwait(false);
-            throw;
         }
     }
 
-    private async Task<JobClaim> ClaimAsync(CancellationToken stop)
+    /// <summary>The first fault stops the runner, which throws it when all handlers have ended.</summary>
+    private async Task GuardAsync(Task work, CancellationTokenSource ending)
+    {
+        try
+        {
+            await work.ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (ending.IsCancellationRequested) { }
+#pragma warning disable CA1031 // RunAsync throws it.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            Interlocked.CompareExchange(ref failure, ExceptionDispatchInfo.Capture(exception), null);
+            await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task RunOneAsync(JobClaim job, CancellationToken drained, CancellationToken stop)
+    {
+        using JobAttempt attempt = new(job, parts.Options, drained, abandon);
+        await using (job.ConfigureAwait(false))
+        {
+            stop.ThrowIfCancellationRequested();
+            await SettleAsync(job, await attempt.RunAsync(handler).ConfigureAwait(false), stop).ConfigureAwait(false);
+        }
+
+        // A handler that ignores its time limit keeps its place, so that such handlers cannot pile up without a bound.
+        await attempt.Handler.WaitAsync(drained).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private async Task<JobClaim[]> ClaimAsync(CancellationToken stop)
     {
         while (true)
         {
@@ -115,32 +148,16 @@ internal sealed class JobRunner(
         }
     }
 
-    /// <summary>What the handler threw, or null.</summary>
-    private async Task<Exception?> HandleAsync(JobClaim job, CancellationToken drained)
+    /// <summary>A result or steps that no request can hold fail the attempt. Given back, the job would run for ever.</summary>
+    private async Task CompleteAsync(JobClaim job, CancellationToken stop)
     {
-        using CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(drained, job.Lost);
         try
         {
-            // On another thread, so that a handler that blocks can be abandoned too.
-            CancellationToken token = ending.Token;
-            await (
-                abandon.CanBeCanceled
-                    ? Task.Run(() => handler(job, token), CancellationToken.None).WaitAsync(abandon)
-                    : handler(job, token)
-            ).ConfigureAwait(false);
-            return null;
+            await job.CompleteAsync(CancellationToken.None).ConfigureAwait(false);
         }
-#pragma warning disable CA1031 // Whatever a handler throws fails its job, not the worker.
-        catch (Exception exception)
-#pragma warning restore CA1031
+        catch (LoomException refusal) when (JobBatches.IsTooLarge(refusal))
         {
-            // An abandoned handler must get its cancellation before the source is disposed of.
-            if (abandon.IsCancellationRequested)
-            {
-                await ending.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            return exception;
+            await EndAsync(job, refusal, stop).ConfigureAwait(false);
         }
     }
 
@@ -155,7 +172,7 @@ internal sealed class JobRunner(
         }
         else if (exception is null && !job.Held.TriedToEnd)
         {
-            await job.CompleteAsync(CancellationToken.None).ConfigureAwait(false);
+            await CompleteAsync(job, stop).ConfigureAwait(false);
         }
         else if (job.Lost.IsCancellationRequested && exception is OperationCanceledException or FenceLostException)
         {
@@ -171,7 +188,7 @@ internal sealed class JobRunner(
             parts.Log.AttemptFailed(exception, job.Held.Record.Attempts, job.Id, parts.Keys.Queue);
             string error = exception?.ToString()
                 ?? "The handler returned, but its own call to complete or fail the job had not succeeded.";
-            await job.FailAsync(error, retry: true, CancellationToken.None).ConfigureAwait(false);
+            await job.Held.FailAsync(error, exception, retry: true, CancellationToken.None).ConfigureAwait(false);
         }
     }
 }

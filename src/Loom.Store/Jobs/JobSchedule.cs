@@ -14,10 +14,13 @@ public sealed record JobSchedule(
     JobScheduleOptions Options
 )
 {
+    /// <summary>The id of the job that it enqueued last. Null: none yet.</summary>
+    public string? LastJob { get; init; }
+
     /// <summary>The same schedule: the bytes of the payload count, not where they are.</summary>
     public bool Equals(JobSchedule? other) =>
         other is not null
-        && (Name, Cron, Next, Options) == (other.Name, other.Cron, other.Next, other.Options)
+        && (Name, Cron, Next, Options, LastJob) == (other.Name, other.Cron, other.Next, other.Options, other.LastJob)
         && Payload.Span.SequenceEqual(other.Payload.Span);
 
     /// <inheritdoc/>

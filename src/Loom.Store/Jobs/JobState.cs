@@ -6,18 +6,18 @@ namespace Loom.Store;
 [JsonConverter(typeof(JsonStringEnumConverter<JobState>))]
 public enum JobState
 {
-    /// <summary>The job waits for its time or for a worker.</summary>
+    /// <summary>The job waits for its time, for other steps or for a worker.</summary>
     Waiting = 0,
 
-    /// <summary>A worker holds the job's claim.</summary>
+    /// <summary>A worker holds the job's claim. A graph runs until its steps have ended.</summary>
     Running = 1,
 
     /// <summary>A worker completed the job. The store forgets it after <see cref="JobWorkerOptions.KeepDone"/>.</summary>
     Done = 2,
 
-    /// <summary>The job used up its attempts. The store keeps it until it is retried or removed.</summary>
+    /// <summary>The job used up its attempts. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>
     Dead = 3,
 
-    /// <summary>The job was cancelled. The store keeps it until it is retried or removed.</summary>
+    /// <summary>The job was cancelled. The store forgets it after <see cref="JobWorkerOptions.KeepDead"/>.</summary>
     Cancelled = 4,
 }

@@ -1,5 +1,6 @@
 using DotNext.Threading;
 using Loom.Store.Jobs;
+using Loom.Store.Locks;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Store;
@@ -8,7 +9,7 @@ namespace Loom.Store;
 /// Claims jobs of one queue, all under one lease that it renews. It also enqueues the queue's scheduled jobs, and takes
 /// over the jobs of workers that died. Disposing of it ends its claims at once. Safe from any thread.
 /// </summary>
-/// <remarks>It keeps the records of the queue's open jobs in memory, without their payloads.</remarks>
+/// <remarks>It keeps the records of the jobs that are due, or soon will be, in memory, without their payloads.</remarks>
 public sealed class JobWorker : IAsyncDisposable
 {
     // Workers that all take the first job lose most of their claims to each other. After a lost one, a worker chooses
@@ -17,13 +18,20 @@ public sealed class JobWorker : IAsyncDisposable
 
     private readonly Claimer claimer;
     private readonly Task background;
+    private readonly IdleWait idle;
+    private readonly WorkerProbe probe;
+    private readonly IDisposable? watched;
 
     // Never disposed of: they hold no handle or timer, and callers may still be leaving them.
     private readonly AsyncLock turn = AsyncLock.Exclusive();
     private readonly CancellationTokenSource stop = new();
 
-    // A hint only, so threads may race on it.
+    // Hints only, so threads may race on them.
     private int choice = 1;
+    private int mostInEntry = Claimer.MostInEntry;
+
+    // Claims under way.
+    private int claiming;
 
     internal JobWorker(ILoomStore store, LoomJobs queue, JobWorkerOptions options)
     {
@@ -31,12 +39,16 @@ public sealed class JobWorker : IAsyncDisposable
             store,
             queue.Keys,
             options,
-            new QueueView(store, queue),
+            new QueueView(store, queue, options.Kinds),
             new WorkerLease(store, options),
             options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
         );
         claimer = new Claimer(Parts);
-        background = Task.WhenAll(Parts.View.FollowAsync(stop.Token), new Scheduler(Parts).RunAsync(stop.Token));
+        idle = new IdleWait(Parts.View.JobsChanged, store.Time);
+        QueueUpkeep upkeep = new(Parts);
+        probe = new WorkerProbe(Parts, upkeep, idle);
+        watched = (store.Time as IBrakedClock)?.Watch(probe);
+        background = Task.WhenAll(Parts.View.FollowAsync(stop.Token), upkeep.RunAsync(stop.Token));
     }
 
     internal WorkerParts Parts { get; }
@@ -49,40 +61,53 @@ public sealed class JobWorker : IAsyncDisposable
     /// <returns>The claim, which the caller must dispose of.</returns>
     /// <exception cref="LoomException">The member has stopped, or the store refuses the claim: NoSpace, PermissionDenied.</exception>
     /// <exception cref="ObjectDisposedException">The worker was disposed of.</exception>
-    public ValueTask<JobClaim> ClaimAsync(CancellationToken cancellationToken = default) =>
-        ClaimWithAsync(null, cancellationToken);
+    public async ValueTask<JobClaim> ClaimAsync(CancellationToken cancellationToken = default) =>
+        (await ClaimWithAsync(null, cancellationToken).ConfigureAwait(false))[0];
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        watched?.Dispose();
         await stop.CancelAsync().ConfigureAwait(false);
         await background.ConfigureAwait(false);
         await Parts.Lease.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>With a load, the claim has entered it, and the caller leaves it when the job has ended.</summary>
-    internal async ValueTask<JobClaim> ClaimWithAsync(WorkerLoad? load, CancellationToken token)
+    /// <summary>The load of the runner that uses this worker.</summary>
+    internal WorkerLoad OpenLoad() => probe.Load = new WorkerLoad(Parts.View.JobsChanged, Parts.Options.Concurrency);
+
+    /// <summary>
+    /// At least one claim, and only one without a load. With a load, the claims have entered it, and the caller leaves
+    /// it when a job has ended.
+    /// </summary>
+    internal async ValueTask<JobClaim[]> ClaimWithAsync(WorkerLoad? load, CancellationToken token)
     {
         try
         {
-            JobClaim? claim = null;
-            while (claim is null)
+            JobClaim[] claims = [];
+            while (claims.Length == 0)
             {
-                OpenJob job = await NextAsync(load, token).ConfigureAwait(false);
+                TakenJobs taken = await NextAsync(load, token).ConfigureAwait(false);
                 try
                 {
-                    claim = await TryClaimAsync(job, token).ConfigureAwait(false);
+                    claims = await TryClaimAsync(taken, token).ConfigureAwait(false);
                 }
                 finally
                 {
-                    if (claim is null)
+                    // A job that must run alone is taken alone.
+                    for (int i = claims.Length; i < taken.Jobs.Length; i++)
                     {
-                        load?.Leave(job.NeedsIdleWorker);
+                        load?.Leave(taken.Jobs[i].NeedsIdleWorker);
+                    }
+
+                    if (Interlocked.Decrement(ref claiming) == 0 && Parts.View.Summary.IsLimited)
+                    {
+                        Parts.View.JobsChanged.TryAdvance();
                     }
                 }
             }
 
-            return claim;
+            return claims;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested && !token.IsCancellationRequested)
         {
@@ -91,46 +116,63 @@ public sealed class JobWorker : IAsyncDisposable
     }
 
     /// <summary>One caller at a time waits for the view, so that a change wakes one and not all.</summary>
-    private async ValueTask<OpenJob> NextAsync(WorkerLoad? load, CancellationToken token)
+    private async ValueTask<TakenJobs> NextAsync(WorkerLoad? load, CancellationToken token)
     {
-        TimeProvider time = Parts.Store.Time;
         using AsyncLock.Scope held = await turn.AcquireAsync(token).ConfigureAwait(false);
         while (true)
         {
             AsyncStateTracker.Token seen = Parts.View.JobsChanged.CurrentState;
-            DateTimeOffset? due = null;
-            if (
-                load is not { RunsOneAlone: true }
-                && Parts.View.Take(time.GetUtcNow(), Random.Shared.Next(choice), load?.IsIdle ?? true, out due)
-                    is { } job
-            )
+
+            // Under a limit of the queue, a second claim would lose to this worker's first.
+            int most =
+                Volatile.Read(ref claiming) > 0 && Parts.View.Summary.IsLimited
+                    ? 0
+                    : Math.Min(load?.Free ?? 1, mostInEntry);
+            DateTimeOffset now = Parts.Store.Time.GetUtcNow();
+            TakenJobs taken = Parts.View.Take(
+                now,
+                most,
+                Random.Shared.Next(choice),
+                load?.IsIdle ?? true,
+                out DateTimeOffset? due
+            );
+            if (taken.Jobs.Length > 0)
             {
-                load?.Enter(job.NeedsIdleWorker);
-                return job;
+                Array.ForEach(taken.Jobs, job => load?.Enter(job.NeedsIdleWorker));
+                Interlocked.Increment(ref claiming);
+                return taken;
             }
 
-            choice = 1;
-            await Parts.View.JobsChanged.WaitUntilAsync(seen, due, time, token).ConfigureAwait(false);
+            choice = most > 0 ? 1 : choice;
+            await idle.UntilAsync(seen, due, token).ConfigureAwait(false);
         }
     }
 
-    private async ValueTask<JobClaim?> TryClaimAsync(OpenJob job, CancellationToken token)
+    private async ValueTask<JobClaim[]> TryClaimAsync(TakenJobs taken, CancellationToken token)
     {
+        int count = taken.Jobs.Length;
         try
         {
-            JobClaim? claim = await claimer.TryAsync(job, token).ConfigureAwait(false);
-            choice = claim is null ? Math.Min(WidestChoice, choice * 2) : Math.Max(1, choice - 1);
-            return claim;
+            JobClaim[] claims = await claimer.TryAsync(taken, token).ConfigureAwait(false);
+            choice =
+                claims.Length < count ? Math.Min(WidestChoice, 2 * Math.Max(choice, count)) : Math.Max(1, choice - 1);
+            return claims;
+        }
+        catch (LoomException exception) when (count > 1 && JobBatches.IsTooLarge(exception))
+        {
+            mostInEntry = count / 2;
+            Parts.View.Offer(taken.Jobs);
+            return [];
         }
         catch (LoomException exception) when (exception.MayRetryIfIdempotent)
         {
-            Parts.View.Offer(job);
+            Parts.View.Offer(taken.Jobs);
             await Task.Delay(IdempotentRetry.Pause, token).ConfigureAwait(false);
-            return null;
+            return [];
         }
         catch
         {
-            Parts.View.Offer(job);
+            Parts.View.Offer(taken.Jobs);
             throw;
         }
     }

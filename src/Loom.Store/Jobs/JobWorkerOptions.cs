@@ -14,11 +14,38 @@ public sealed class JobWorkerOptions
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>The wait after a job's first failure. It doubles with each further attempt. Default 1 s.</summary>
+    /// <summary>
+    /// The kinds of job that this worker claims. The empty text stands for jobs without a kind. Default null: all jobs.
+    /// A host sets it from its handlers.
+    /// </summary>
+    public IReadOnlyCollection<string>? Kinds { get; set; }
+
+    /// <summary>
+    /// How long one attempt may take, unless <see cref="JobOptions.Timeout"/> says it. Default null: no limit. At most
+    /// 40 days. It does not apply to jobs that the caller claims with <c>ClaimAsync</c>.
+    /// </summary>
+    public TimeSpan? Timeout { get; set; }
+
+    /// <summary>
+    /// The wait after a job's first failure. It doubles with each further attempt. Each wait is up to a fifth shorter,
+    /// at random, so that jobs which failed together do not return together. Default 1 s.
+    /// </summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The longest wait between two attempts. Default 10 minutes.</summary>
-    public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromMinutes(10);
+    /// <summary>The longest wait between two attempts. Default 2 hours.</summary>
+    public TimeSpan MaxRetryDelay { get; set; } = TimeSpan.FromHours(2);
+
+    /// <summary>
+    /// Gives the wait after a failed attempt, in place of <see cref="RetryDelay"/>. It gets the job and the handler's
+    /// exception, if there is one. Null as its result makes the job dead. If it throws, the usual wait applies.
+    /// </summary>
+    public Func<JobInfo, Exception?, TimeSpan?>? RetryPolicy { get; set; }
+
+    /// <summary>
+    /// Called after this worker has put a job aside as dead. A process that dies at that moment misses the call. For work
+    /// that must follow a failure, use <see cref="JobGraph.OnFailure"/>.
+    /// </summary>
+    public Func<JobInfo, CancellationToken, Task>? OnDead { get; set; }
 
     /// <summary>
     /// How long a job waits when its worker has died twice in a row. Then it runs alone in its worker. Give your
@@ -28,7 +55,8 @@ public sealed class JobWorkerOptions
 
     /// <summary>
     /// How long handlers may go on after a stop, before their tokens are cancelled. Keep it below the host's shutdown
-    /// timeout. It counts real time, also in tests. Default 5 s; at most a day.
+    /// timeout. A handler that is over its time limit gets as long to end.
+    /// It counts real time, also in tests. Default 5 s; at most a day.
     /// </summary>
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
@@ -37,6 +65,12 @@ public sealed class JobWorkerOptions
     /// longer. Default 1 hour; at least 1 minute.
     /// </summary>
     public TimeSpan KeepDone { get; set; } = TimeSpan.FromHours(1);
+
+    /// <summary>
+    /// How long the store keeps a job that is dead or cancelled. The first worker that sees its end applies its own time.
+    /// Default 14 days; at least 1 minute.
+    /// </summary>
+    public TimeSpan KeepDead { get; set; } = TimeSpan.FromDays(14);
 
     /// <summary>What <see cref="JobInfo.Worker"/> shows. Default: the member and its datacenter, <c>east1@east</c>.</summary>
     public string? Name { get; set; }
@@ -60,11 +94,17 @@ public sealed class JobWorkerOptions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(TakeoverDelay, Jobs.JobRecord.LongestWait);
         ArgumentOutOfRangeException.ThrowIfLessThan(DrainTimeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(DrainTimeout, TimeSpan.FromDays(1));
-        return (JobWorkerOptions)MemberwiseClone();
+        ArgumentOutOfRangeException.ThrowIfLessThan(KeepDead, TimeSpan.FromMinutes(1));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(KeepDead, Jobs.JobRecord.LongestWait);
+        JobOptions.CheckTimeout(Timeout);
+        JobWorkerOptions copy = (JobWorkerOptions)MemberwiseClone();
+        copy.Kinds = Kinds?.ToHashSet(StringComparer.Ordinal);
+        return copy;
     }
 
     internal TimeSpan DelayAfter(int attempts) =>
         TimeSpan.FromSeconds(
             Math.Min(MaxRetryDelay.TotalSeconds, RetryDelay.TotalSeconds * Math.Pow(2, Math.Min(attempts - 1, 60)))
+                * (1 - (Random.Shared.NextDouble() / 5))
         );
 }

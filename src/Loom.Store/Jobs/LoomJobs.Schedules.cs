@@ -1,3 +1,4 @@
+using System.Text;
 using Loom.Store.Jobs;
 using static Loom.Store.Conditions;
 
@@ -5,9 +6,12 @@ namespace Loom.Store;
 
 public sealed partial class LoomJobs
 {
+    // A server that is more versions behind puts its schedule back.
+    private const int DefinitionsKept = 100;
+
     /// <summary>
-    /// Adds or changes a recurring job. Every server may call this at each start: the same schedule changes nothing, and
-    /// a time that fell due meanwhile is kept. Any worker of the queue enqueues the jobs, each time once.
+    /// Adds or changes a recurring job. The same schedule changes nothing, and a time that fell due meanwhile is kept.
+    /// The last call wins: at a server's start, use <c>AddJobSchedule</c>. Any worker of the queue enqueues the jobs, each time once.
     /// </summary>
     /// <param name="name">The schedule's name: 1 to 200 characters, without '/'.</param>
     /// <param name="cron">A cron expression as Cronos reads it: five fields, or six with seconds first, or <c>@daily</c>.</param>
@@ -25,26 +29,23 @@ public sealed partial class LoomJobs
     )
     {
         JobSchedule asked = Timetable.Checked(name, cron, payload, options, time.GetUtcNow());
-        byte[] key = Keys.Schedule[name];
-        for (int tries = 0; tries < MaxTries; tries++)
-        {
-            TransactionResult read = await run(new Transaction([], [Keys.Schedule.Get(name)], []), cancellationToken)
-                .ConfigureAwait(false);
-            KeyValue? pair = JobReads.PairOf(read.Results[0]);
-            JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
-            JobSchedule wanted = Timetable.Replace(stored, asked, time.GetUtcNow());
-            Transaction write = new(
-                [ModRevision(key) == (pair?.ModRevision ?? default)],
-                [new PutOperation(key, Timetable.ToBytes(wanted))],
-                []
-            );
-            if (wanted == stored || (await run(write, cancellationToken).ConfigureAwait(false)).Succeeded)
-            {
-                return wanted;
-            }
-        }
+        RequireKnown(asked.Options.Kind);
+        return (await StoreAsync(asked, once: false, cancellationToken).ConfigureAwait(false))!;
+    }
 
-        throw KeepsChanging($"The schedule {name}");
+    /// <summary>Stores a definition unless a host has declared it before (J9).</summary>
+    /// <returns>False: it was changed or removed since, and stays so.</returns>
+    internal async ValueTask<bool> DeclareAsync(JobSchedule schedule, CancellationToken token)
+    {
+        JobSchedule asked = Timetable.Checked(
+            schedule.Name,
+            schedule.Cron,
+            schedule.Payload,
+            schedule.Options,
+            time.GetUtcNow()
+        );
+        return await StoreAsync(asked, once: true, token).ConfigureAwait(false) is { } stored
+            && Timetable.HashOf(stored) == Timetable.HashOf(asked);
     }
 
     /// <summary>Removes a schedule. The jobs that it has enqueued stay.</summary>
@@ -71,5 +72,41 @@ public sealed partial class LoomJobs
         }
 
         return all;
+    }
+
+    /// <summary>Returns the schedule as it is stored afterwards.</summary>
+    private async ValueTask<JobSchedule?> StoreAsync(JobSchedule asked, bool once, CancellationToken token)
+    {
+        (string name, string hash) = (asked.Name, Timetable.HashOf(asked));
+        for (int tries = 0; tries < MaxTries; tries++)
+        {
+            TransactionResult read = await run(new([], [Keys.Schedule.Get(name), Keys.Declared.Get(name)], []), token)
+                .ConfigureAwait(false);
+            (KeyValue? pair, KeyValue? declared) = (JobReads.PairOf(read.Results[0]), JobReads.PairOf(read.Results[1]));
+            JobSchedule? stored = pair is null ? null : Timetable.Read(name, pair.Value);
+            JobSchedule wanted = Timetable.Replace(stored, asked, time.GetUtcNow());
+            string[] earlier = declared is null ? [] : Encoding.ASCII.GetString(declared.Value.Span).Split(' ');
+            if (once ? earlier.Contains(hash) : wanted == stored)
+            {
+                return stored;
+            }
+
+            byte[] all = Encoding.ASCII.GetBytes(string.Join(' ', earlier.Append(hash).TakeLast(DefinitionsKept)));
+            Operation put = Keys.Schedule.Put(name, Timetable.ToBytes(wanted));
+            Transaction write = new(
+                [
+                    ModRevision(Keys.Schedule[name]) == (pair?.ModRevision ?? default),
+                    ModRevision(Keys.Declared[name]) == (declared?.ModRevision ?? default),
+                ],
+                once ? [put, Keys.Declared.Put(name, all)] : [put],
+                []
+            );
+            if ((await run(write, token).ConfigureAwait(false)).Succeeded)
+            {
+                return wanted;
+            }
+        }
+
+        throw KeepsChanging($"The schedule {name}");
     }
 }

@@ -8,11 +8,7 @@ public sealed partial class LoomJobs
 {
     /// <summary>A worker whose caller claims jobs and ends them. Most programs use <c>RunAsync</c>.</summary>
     public JobWorker OpenWorker(JobWorkerOptions? options = null) =>
-        new(
-            store ?? throw new InvalidOperationException("A worker needs a store."),
-            this,
-            (options ?? new JobWorkerOptions()).Checked()
-        );
+        new(Store, this, (options ?? new JobWorkerOptions()).Checked());
 
     /// <summary>Runs jobs until it is stopped, <see cref="JobWorkerOptions.Concurrency"/> at a time.</summary>
     /// <param name="handler">

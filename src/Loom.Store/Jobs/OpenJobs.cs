@@ -3,15 +3,24 @@ namespace Loom.Store.Jobs;
 /// <summary>One open job as a worker's replica knew it.</summary>
 internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision, long ModRevision)
 {
+    /// <summary>Its concurrency key, if it has one, lets it run.</summary>
+    public bool IsAdmitted { get; set; } = Record.ConcurrencyKey is null;
+
     /// <summary>A job whose worker has just died is not begun yet, so any worker may note that death.</summary>
     public bool NeedsIdleWorker => Record.RunsAlone && Record.State != JobState.Running;
+
+    public static int ByAge(OpenJob x, OpenJob y) =>
+        x.CreateRevision != y.CreateRevision ? x.CreateRevision.CompareTo(y.CreateRevision)
+        : x.Record.Sequence != y.Record.Sequence ? x.Record.Sequence.CompareTo(y.Record.Sequence)
+        : string.CompareOrdinal(x.Id, y.Id);
 }
 
 /// <summary>
 /// A queue's open jobs and their claims, in the order in which they should run. It mirrors keys of the store, so the
 /// store's quota bounds it. Not safe from several threads.
 /// </summary>
-internal sealed class OpenJobs
+/// <param name="kinds">The kinds that the worker claims; null: all.</param>
+internal sealed class OpenJobs(IReadOnlyCollection<string>? kinds)
 {
     // A busy worker takes no other job for so long in each period, to become idle for a job that must run alone.
     // Without an end, one long job would stop the whole queue.
@@ -23,6 +32,11 @@ internal sealed class OpenJobs
     private readonly SortedSet<OpenJob> due = new(Comparer<OpenJob>.Create(ByTurn));
     private readonly SortedSet<OpenJob> dueAlone = new(Comparer<OpenJob>.Create(ByTurn));
     private readonly SortedSet<OpenJob> later = new(Comparer<OpenJob>.Create(ByTime));
+    private readonly ConcurrencyKeys concurrency = new();
+
+    public int Count => jobs.Count;
+
+    public int Claims => claims.Count;
 
     /// <summary>The create revision of a job's claim; 0: it has none.</summary>
     public long ClaimOf(string id) => claims.GetValueOrDefault(id);
@@ -33,11 +47,13 @@ internal sealed class OpenJobs
         if (jobs.Remove(id, out OpenJob? old))
         {
             Withdraw(old);
+            concurrency.Remove(old);
         }
 
         if (job is not null)
         {
             jobs[id] = job;
+            concurrency.Add(job);
             Offer(job);
         }
     }
@@ -58,13 +74,15 @@ internal sealed class OpenJobs
         }
     }
 
-    /// <summary>Takes a job out of the line until it changes, or is offered again.</summary>
+    /// <summary>Takes jobs out of the line until they change, or are offered again.</summary>
     /// <param name="now">The wall clock.</param>
+    /// <param name="most">At least 1.</param>
     /// <param name="skip">Passes over so many jobs, but never to a lower priority.</param>
     /// <param name="isIdle">The worker may take a job that must run alone.</param>
     /// <param name="next">When the result may change although no job does.</param>
-    public OpenJob? Take(DateTimeOffset now, int skip, bool isIdle, out DateTimeOffset? next)
+    public OpenJob[] Take(DateTimeOffset now, int most, int skip, bool isIdle, out DateTimeOffset? next)
     {
+        concurrency.Admit(Offer);
         while (later.Min is { } first && first.Record.DueAt <= now)
         {
             later.Remove(first);
@@ -77,7 +95,7 @@ internal sealed class OpenJobs
             if (isIdle)
             {
                 dueAlone.Remove(alone);
-                return alone;
+                return [alone];
             }
 
             long waited = Math.Abs((now - (alone.Record.DueAt ?? alone.Record.CreatedAt)).Ticks);
@@ -85,29 +103,27 @@ internal sealed class OpenJobs
             if (until > now)
             {
                 next = next < until ? next : until;
-                return null;
+                return [];
             }
         }
 
-        if (due.Min is not { } chosen)
-        {
-            return null;
-        }
-
-        if (skip > 0)
-        {
-            int priority = chosen.Record.Priority;
-            chosen = due.Take(skip + 1).TakeWhile(job => job.Record.Priority == priority).Last();
-        }
-
-        due.Remove(chosen);
+        int priority = due.Min?.Record.Priority ?? 0;
+        int passed =
+            skip == 0 ? 0 : due.Take(skip + most).TakeWhile(job => job.Record.Priority == priority).Count() - most;
+        OpenJob[] chosen = [.. due.Skip(passed).Take(most)];
+        Array.ForEach(chosen, job => due.Remove(job));
         return chosen;
     }
 
-    /// <summary>Puts a job into the line, unless it has changed or is claimed.</summary>
+    /// <summary>Puts a job into the line, unless it has changed, is claimed, or is not for this worker.</summary>
     public void Offer(OpenJob? job)
     {
-        if (job is not null && ReferenceEquals(jobs.GetValueOrDefault(job.Id), job) && !claims.ContainsKey(job.Id))
+        if (
+            job is { IsAdmitted: true }
+            && ReferenceEquals(jobs.GetValueOrDefault(job.Id), job)
+            && !claims.ContainsKey(job.Id)
+            && kinds?.Contains(job.Record.Kind ?? "") != false
+        )
         {
             Withdraw(job);
             (job.Record.DueAt is null ? DueOf(job) : later).Add(job);
@@ -115,9 +131,7 @@ internal sealed class OpenJobs
     }
 
     private static int ByTurn(OpenJob x, OpenJob y) =>
-        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority)
-        : x.CreateRevision != y.CreateRevision ? x.CreateRevision.CompareTo(y.CreateRevision)
-        : string.CompareOrdinal(x.Id, y.Id);
+        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority) : OpenJob.ByAge(x, y);
 
     private static int ByTime(OpenJob x, OpenJob y) =>
         x.Record.DueAt != y.Record.DueAt

@@ -7,20 +7,61 @@ namespace Loom.Store.Jobs;
 /// What a worker knows of its queue, kept current by one watch on the local replica. It only proposes work: the store
 /// decides each claim, so a stale view costs a transaction and never a job. Safe from any thread.
 /// </summary>
-internal sealed class QueueView(ILoomStore store, LoomJobs queue)
+internal sealed class QueueView(ILoomStore store, LoomJobs queue, IReadOnlyCollection<string>? kinds)
 {
     private readonly JobKeys keys = queue.Keys;
     private readonly Lock gate = new();
     private readonly Dictionary<string, (long Revision, Action Ended)> held = [];
-    private Mirror mirror = new();
+    private QueueMirror mirror = new(queue.Keys, kinds);
+    private DateTimeOffset? firstTimer;
+    private volatile bool isStalled;
     private ExceptionDispatchInfo? failure;
 
     public AsyncStateTracker JobsChanged { get; } = new();
 
-    public AsyncStateTracker SchedulesChanged { get; } = new();
+    /// <summary>A schedule has changed, or a timer was set before all others.</summary>
+    public AsyncStateTracker UpkeepChanged { get; } = new();
+
+    /// <summary>The queue cannot be read now.</summary>
+    public bool IsStalled => isStalled || HasFailed;
+
+    /// <summary>No timer is earlier. The timers stay in the store, so a million of them cost the worker nothing.</summary>
+    public DateTimeOffset? FirstTimer
+    {
+        get
+        {
+            lock (gate)
+            {
+                return firstTimer;
+            }
+        }
+    }
+
+    /// <summary>For a test's clock, which compares it with the store.</summary>
+    public (long Revision, int Jobs, int Claims, bool IsPaused, bool IsLimited) Summary
+    {
+        get
+        {
+            lock (gate)
+            {
+                return (
+                    mirror.Revision,
+                    mirror.Jobs.Count,
+                    mirror.Jobs.Claims,
+                    mirror.IsPaused,
+                    mirror.LimitRevision > 0
+                );
+            }
+        }
+    }
 
     /// <summary>The view follows its queue no more, and never will again.</summary>
     public bool HasFailed => Volatile.Read(ref failure) is not null;
+
+    /// <summary>After this fault of a read or a watch, the caller reads again and watches from there.</summary>
+    public static bool IsMendedByReading(LoomException exception) =>
+        exception.MayRetryIfIdempotent
+        || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost;
 
     /// <summary>Follows the queue until it is stopped. A lasting fault ends it, and every later call gets that fault.</summary>
     public async Task FollowAsync(CancellationToken stop)
@@ -39,28 +80,55 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
         {
             Volatile.Write(ref failure, ExceptionDispatchInfo.Capture(exception));
             JobsChanged.TryAdvance();
-            SchedulesChanged.TryAdvance();
+            UpkeepChanged.TryAdvance();
         }
     }
 
-    public OpenJob? Take(DateTimeOffset now, int skip, bool isIdle, out DateTimeOffset? nextDue)
+    /// <summary>As <see cref="OpenJobs.Take"/>, within the queue's limit.</summary>
+    public TakenJobs Take(DateTimeOffset now, int most, int skip, bool isIdle, out DateTimeOffset? nextDue)
     {
         Volatile.Read(ref failure)?.Throw();
         lock (gate)
         {
-            return mirror.Jobs.Take(now, skip, isIdle, out nextDue);
+            (most, nextDue) = (Math.Min(most, mirror.Free), null);
+            return new(most > 0 ? mirror.Jobs.Take(now, most, skip, isIdle, out nextDue) : [], mirror.LimitRevision);
         }
     }
 
-    /// <summary>The job was taken and not claimed.</summary>
-    public void Offer(OpenJob job)
+    /// <summary>The jobs were taken and not claimed.</summary>
+    public void Offer(IEnumerable<OpenJob> jobs)
     {
         lock (gate)
         {
-            mirror.Jobs.Offer(job);
+            foreach (OpenJob job in jobs)
+            {
+                mirror.Jobs.Offer(job);
+            }
         }
 
         JobsChanged.TryAdvance();
+    }
+
+    /// <summary>Null: no timer is due. Otherwise the caller reads the timers from there on, and notes the first that is left.</summary>
+    public DateTimeOffset? TakeFirstTimer(DateTimeOffset now)
+    {
+        lock (gate)
+        {
+            DateTimeOffset? due = firstTimer <= now ? firstTimer : null;
+            firstTimer = due is null ? firstTimer : null;
+            return due;
+        }
+    }
+
+    /// <summary>Returns whether it is the first one now.</summary>
+    public bool NoteTimer(DateTimeOffset? time)
+    {
+        lock (gate)
+        {
+            bool isFirst = time < (firstTimer ?? DateTimeOffset.MaxValue);
+            firstTimer = isFirst ? time : firstTimer;
+            return isFirst;
+        }
     }
 
     public (JobSchedule Schedule, long ModRevision)[] Schedules()
@@ -109,83 +177,67 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
                 Apply(batch);
             }
         }
-        catch (LoomException exception)
-            when (exception.MayRetryIfIdempotent
-                || exception.Code is LoomErrorCode.Compacted or LoomErrorCode.NewEpoch or LoomErrorCode.WatchLost
-            )
+        catch (LoomException exception) when (IsMendedByReading(exception))
         {
             // The queue is read again.
+            isStalled = true;
         }
     }
 
     private async Task<Revision> LoadAsync(CancellationToken stop)
     {
-        Mirror fresh = new();
-        await foreach (RangeResult page in queue.Reads.PagesAsync(keys.Live.All, 0, stop).ConfigureAwait(false))
+        QueueMirror fresh = new(keys, kinds);
+        foreach (JobKeys.Family family in (JobKeys.Family[])[keys.Control, keys.Claim, keys.Open, keys.Schedule])
         {
-            fresh.Revision = fresh.Revision == 0 ? page.Revision.Number : fresh.Revision;
-            foreach (KeyValue pair in page.Pairs)
+            await foreach (
+                RangeResult page in queue
+                    .Reads.PagesAsync(family.All, fresh.Revision, stop, keys.Live.All)
+                    .ConfigureAwait(false)
+            )
             {
-                Set(fresh, pair, exists: true);
-            }
-        }
-
-        lock (gate)
-        {
-            mirror = fresh;
-            held.Keys.ToList().ForEach(CheckHeld);
-        }
-
-        JobsChanged.TryAdvance();
-        SchedulesChanged.TryAdvance();
-        return new Revision(fresh.Revision);
-    }
-
-    private void Apply(WatchBatch batch)
-    {
-        lock (gate)
-        {
-            foreach (WatchEvent change in batch.Events)
-            {
-                mirror.Revision = change.Pair.ModRevision.Number;
-                if (Set(mirror, change.Pair, change.Kind == WatchEventKind.Put) is { } claimed)
+                fresh.Revision = fresh.Revision == 0 ? page.Revision.Number : fresh.Revision;
+                foreach (KeyValue pair in page.Pairs)
                 {
-                    CheckHeld(claimed);
+                    fresh.Set(pair, exists: true);
                 }
             }
         }
 
-        JobsChanged.TryAdvance();
+        lock (gate)
+        {
+            (mirror, firstTimer, isStalled) = (fresh, DateTimeOffset.MinValue, false);
+            held.Keys.ToList().ForEach(CheckHeld);
+            JobsChanged.TryAdvance();
+            UpkeepChanged.TryAdvance();
+        }
+
+        return new Revision(fresh.Revision);
     }
 
-    /// <summary>Returns the job's id if the key is a claim.</summary>
-    private string? Set(Mirror target, KeyValue pair, bool exists)
+    /// <summary>The trackers advance under the lock: a caller that sees the new revision finds the loops awake.</summary>
+    private void Apply(WatchBatch batch)
     {
-        if (keys.Claim.IdOf(pair.Key) is { } claimed)
+        lock (gate)
         {
-            target.Jobs.SetClaim(claimed, exists ? pair.CreateRevision.Number : 0);
-            return claimed;
-        }
-
-        if (keys.Open.IdOf(pair.Key) is { } id)
-        {
-            OpenJob? job = exists
-                ? new(id, JobRecord.Read(pair.Value), pair.CreateRevision.Number, pair.ModRevision.Number)
-                : null;
-            target.Jobs.SetJob(id, job);
-        }
-        else if (keys.Schedule.IdOf(pair.Key) is { } name)
-        {
-            target.Schedules.Remove(name);
-            if (exists && Timetable.Read(name, pair.Value) is { } schedule)
+            bool needsUpkeep = false;
+            foreach (WatchEvent change in batch.Events)
             {
-                target.Schedules[name] = (schedule, pair.ModRevision.Number);
+                (KeyValue pair, bool exists) = (change.Pair, change.Kind == WatchEventKind.Put);
+                mirror.Revision = pair.ModRevision.Number;
+                if (mirror.Set(pair, exists) is { } claimed)
+                {
+                    CheckHeld(claimed);
+                }
+
+                needsUpkeep |= keys.Schedule.Has(pair.Key) || (exists && NoteTimer(keys.TimerOf(pair.Key)?.Time));
             }
 
-            SchedulesChanged.TryAdvance();
+            JobsChanged.TryAdvance();
+            if (needsUpkeep)
+            {
+                UpkeepChanged.TryAdvance();
+            }
         }
-
-        return null;
     }
 
     private void CheckHeld(string id)
@@ -200,13 +252,9 @@ internal sealed class QueueView(ILoomStore store, LoomJobs queue)
             own.Ended();
         }
     }
-
-    private sealed class Mirror
-    {
-        public OpenJobs Jobs { get; } = new();
-
-        public Dictionary<string, (JobSchedule Schedule, long ModRevision)> Schedules { get; } = [];
-
-        public long Revision { get; set; }
-    }
 }
+
+/// <summary>Jobs that the view proposes for one claim.</summary>
+/// <param name="Jobs">In their order.</param>
+/// <param name="LimitRevision">The revision of the queue's limit when the view counted the claims; 0: it had none.</param>
+internal readonly record struct TakenJobs(OpenJob[] Jobs, long LimitRevision);

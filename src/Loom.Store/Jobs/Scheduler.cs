@@ -1,82 +1,58 @@
-using DotNext.Threading;
-
 namespace Loom.Store.Jobs;
 
-/// <summary>Enqueues the jobs of schedules that are due. Every worker runs one, so none has to be started or elected.</summary>
+/// <summary>Enqueues the jobs of schedules that are due, all in few entries.</summary>
 internal sealed class Scheduler(WorkerParts worker)
 {
-    private static readonly TimeSpan AfterRefusal = TimeSpan.FromSeconds(10);
-
     // When to try again for a version of a schedule that was refused. The other schedules go on meanwhile.
     private readonly Dictionary<(string Name, long ModRevision), DateTimeOffset> notBefore = [];
-    private readonly TimeProvider time = worker.Store.Time;
 
-    /// <summary>Ends when it is stopped, or when the view has failed. Never throws.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    /// <summary>Returns when to look again, unless a schedule changes before. One that was fired changes.</summary>
+    public async Task<DateTimeOffset?> FireDueAsync(DateTimeOffset now, CancellationToken stop)
     {
-        try
-        {
-            while (true)
-            {
-                AsyncStateTracker.Token seen = worker.View.SchedulesChanged.CurrentState;
-                DateTimeOffset? next = await FireDueAsync(stop).ConfigureAwait(false);
-                await worker.View.SchedulesChanged.WaitUntilAsync(seen, next, time, stop).ConfigureAwait(false);
-            }
-        }
-        catch (Exception exception)
-            when (exception is OperationCanceledException or LoomException or ObjectDisposedException)
-        {
-            // The callers of ClaimAsync learn why.
-        }
-    }
-
-    /// <summary>Returns when to look again, unless a schedule changes before.</summary>
-    private async Task<DateTimeOffset?> FireDueAsync(CancellationToken stop)
-    {
-        DateTimeOffset now = time.GetUtcNow();
         foreach (((string, long) version, _) in notBefore.Where(pause => pause.Value <= now).ToList())
         {
             notBefore.Remove(version);
         }
 
-        DateTimeOffset? earliest = null;
-        foreach ((JobSchedule schedule, long revision) in worker.View.Schedules())
+        (JobSchedule Schedule, long Revision)[] all = worker.View.Schedules();
+        Dictionary<Transaction, (JobSchedule Schedule, long Revision)> due = new(ReferenceEqualityComparer.Instance);
+        foreach ((JobSchedule Schedule, long Revision) one in all.Where(one => NextOf(one) <= now))
         {
-            DateTimeOffset? next = notBefore.GetValueOrDefault((schedule.Name, revision), schedule.Next);
-            if (next <= now)
+            try
             {
-                next = await FireAsync(schedule, revision, now, stop).ConfigureAwait(false);
+                due.Add(Timetable.Fire(worker.Keys, one.Schedule, one.Revision, now), one);
             }
-
-            earliest = earliest is null || next < earliest ? next : earliest;
+            catch (ArgumentException exception)
+            {
+                Refuse(one, exception, now);
+            }
         }
 
-        return earliest;
-    }
-
-    /// <summary>Null: this worker or another has moved the schedule on, and the view will tell.</summary>
-    private async Task<DateTimeOffset?> FireAsync(
-        JobSchedule schedule,
-        long revision,
-        DateTimeOffset now,
-        CancellationToken stop
-    )
-    {
         try
         {
-            Transaction fire = Timetable.Fire(worker.Keys, schedule, revision, now);
-            await worker.Store.TransactAsync(fire, null, stop).ConfigureAwait(false);
-            return null;
+            await JobBatches
+                .RunAsync(
+                    (write, token) => worker.Store.TransactAsync(write, null, token),
+                    due.Keys,
+                    stop,
+                    (fire, refusal) => Refuse(due[fire], refusal, now)
+                )
+                .ConfigureAwait(false);
         }
-        catch (LoomException exception) when (exception.MayRetryIfIdempotent)
+        catch (LoomException exception) when (!exception.MayRetryIfIdempotent)
         {
-            await Task.Delay(IdempotentRetry.Pause, stop).ConfigureAwait(false);
-            return now;
+            due.Values.ToList().ForEach(one => Refuse(one, exception, now));
         }
-        catch (Exception exception) when (exception is LoomException or ArgumentException)
-        {
-            worker.Log.ScheduleRefused(schedule.Name, worker.Keys.Queue, exception.Message);
-            return notBefore[(schedule.Name, revision)] = now + AfterRefusal;
-        }
+
+        return all.Select(NextOf).Where(next => next > now).Min(next => (DateTimeOffset?)next);
+    }
+
+    private DateTimeOffset NextOf((JobSchedule Schedule, long Revision) one) =>
+        notBefore.GetValueOrDefault((one.Schedule.Name, one.Revision), one.Schedule.Next);
+
+    private void Refuse((JobSchedule Schedule, long Revision) one, Exception why, DateTimeOffset now)
+    {
+        worker.Log.ScheduleRefused(one.Schedule.Name, worker.Keys.Queue, why.Message);
+        notBefore[(one.Schedule.Name, one.Revision)] = now + QueueUpkeep.AfterRefusal;
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text.Json;
 using static Loom.Store.Conditions;
 
@@ -41,7 +42,7 @@ internal static class Timetable
         JobKeys.CheckName(name, "schedule");
         ArgumentNullException.ThrowIfNull(cron);
         options ??= new JobScheduleOptions();
-        ArgumentOutOfRangeException.ThrowIfLessThan(options.MaxAttempts, 1);
+        options.ForJobs().Check();
         return Next(cron, options.TimeZone, now) is { } first
             ? new JobSchedule(name, cron, first, payload, options)
             : throw new ArgumentException(
@@ -52,13 +53,22 @@ internal static class Timetable
 
     /// <summary>A server that sets its schedules at its start must not wipe out a time that was missed.</summary>
     public static JobSchedule Replace(JobSchedule? stored, JobSchedule wanted, DateTimeOffset now) =>
-        stored is not null
-        && (stored.Next <= now || (stored.Cron, stored.Options.TimeZone) == (wanted.Cron, wanted.Options.TimeZone))
-            ? wanted with
-            {
-                Next = stored.Next,
-            }
-            : wanted;
+        wanted with
+        {
+            LastJob = stored?.LastJob,
+            Next =
+                stored is not null
+                && (
+                    stored.Next <= now
+                    || (stored.Cron, stored.Options.TimeZone) == (wanted.Cron, wanted.Options.TimeZone)
+                )
+                    ? stored.Next
+                    : wanted.Next,
+        };
+
+    /// <summary>Equal for schedules that differ only in how far they have come.</summary>
+    public static string HashOf(JobSchedule schedule) =>
+        Convert.ToHexStringLower(SHA256.HashData(ToBytes(schedule with { Next = default, LastJob = null })), 0, 8);
 
     /// <summary>Enqueues the due job and moves the schedule on. Of all workers that try this, one succeeds.</summary>
     /// <exception cref="ArgumentException">This machine does not know the time zone.</exception>
@@ -66,24 +76,26 @@ internal static class Timetable
     {
         DateTimeOffset after = schedule.Options.CatchUp == JobCatchUp.Each ? schedule.Next : now;
         byte[] key = keys.Schedule[schedule.Name];
-        Operation onward = Next(schedule.Cron, schedule.Options.TimeZone, after) is { } next
-            ? new PutOperation(key, ToBytes(schedule with { Next = next }))
-            : keys.Schedule.Delete(schedule.Name);
+        DateTimeOffset? next = Next(schedule.Cron, schedule.Options.TimeZone, after);
+        Operation Onward(string? last) =>
+            next is { } time
+                ? new PutOperation(key, ToBytes(schedule with { Next = time, LastJob = last }))
+                : keys.Schedule.Delete(schedule.Name);
         string id = string.Create(
             CultureInfo.InvariantCulture,
             $"{schedule.Name}@{schedule.Next.UtcDateTime:yyyy-MM-ddTHH:mm:ss}Z"
         );
-        JobRecord job = new()
+        JobRecord job = schedule.Options.ForJobs().ToRecord(schedule.Next) with { Trace = null };
+        Operation[] fire = [Onward(id), new NestedOperation(JobWrites.Enqueue(keys, id, job, schedule.Payload))];
+        if (schedule is { Options.SkipIfRunning: true, LastJob: { } last })
         {
-            Priority = schedule.Options.Priority,
-            MaxAttempts = schedule.Options.MaxAttempts,
-            CreatedAt = schedule.Next,
-        };
-        return new Transaction(
-            [ModRevision(key) == modRevision],
-            [onward, JobWrites.Enqueue(keys, id, job, schedule.Payload)],
-            []
-        );
+            fire =
+            [
+                new NestedOperation(new([Missing(keys.Open[last]), Missing(keys.Parked[last])], fire, [Onward(last)])),
+            ];
+        }
+
+        return new Transaction([ModRevision(key) == modRevision], fire, []);
     }
 
     private static DateTimeOffset? Next(string cron, string zone, DateTimeOffset after)

@@ -6,10 +6,11 @@ using Loom.Store.Typed;
 namespace Loom.Store;
 
 /// <summary>
-/// Payloads and progress as JSON; bytes stay as they are. Durability and errors are those of the call with bytes.
+/// Payloads and progress as JSON; bytes stay as they are. A job gets the kind of its payload's type.
+/// Durability and errors are those of the call with bytes.
 /// A trimmed or native program passes the <see cref="JsonTypeInfo{T}"/> of its <c>JsonSerializerContext</c>.
 /// </summary>
-public static class TypedJobExtensions
+public static partial class TypedJobExtensions
 {
     /// <summary>Adds a job to a transaction, and returns its id.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -18,16 +19,17 @@ public static class TypedJobExtensions
         TransactionBuilder transaction,
         T payload,
         JobOptions? options = null
-    ) => Checked(queue).Enqueue(transaction, PlainValues.OfJob<T>().Write(payload), options);
+    ) => Checked(queue).Enqueue(transaction, PlainValues.OfJob<T>().Write(payload), JobKindAttribute.Add<T>(options));
 
     /// <summary>Adds a job to a transaction, and returns its id.</summary>
+    [OverloadResolutionPriority(-2)]
     public static string Enqueue<T>(
         this LoomJobs queue,
         TransactionBuilder transaction,
         T payload,
         JsonTypeInfo<T> type,
         JobOptions? options = null
-    ) => Checked(queue).Enqueue(transaction, PlainValues.OfJob(type).Write(payload), options);
+    ) => Checked(queue).Enqueue(transaction, PlainValues.OfJob(type).Write(payload), JobKindAttribute.Add<T>(options));
 
     /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -36,16 +38,21 @@ public static class TypedJobExtensions
         T payload,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Checked(queue).EnqueueAsync(PlainValues.OfJob<T>().Write(payload), options, cancellationToken);
+    ) =>
+        Checked(queue)
+            .EnqueueAsync(PlainValues.OfJob<T>().Write(payload), JobKindAttribute.Add<T>(options), cancellationToken);
 
     /// <summary>Enqueues a job by itself, and says whether its key was free.</summary>
+    [OverloadResolutionPriority(-2)]
     public static ValueTask<EnqueueResult> EnqueueAsync<T>(
         this LoomJobs queue,
         T payload,
         JsonTypeInfo<T> type,
         JobOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Checked(queue).EnqueueAsync(PlainValues.OfJob(type).Write(payload), options, cancellationToken);
+    ) =>
+        Checked(queue)
+            .EnqueueAsync(PlainValues.OfJob(type).Write(payload), JobKindAttribute.Add<T>(options), cancellationToken);
 
     /// <summary>Enqueues a job by itself, with the default options.</summary>
     [OverloadResolutionPriority(-1)]
@@ -56,6 +63,28 @@ public static class TypedJobExtensions
         CancellationToken cancellationToken
     ) => EnqueueAsync(queue, payload, options: null, cancellationToken);
 
+    /// <summary>Enqueues many jobs in one transaction: all or none. Returns their ids, in order.</summary>
+    /// <param name="queue">The queue.</param>
+    /// <param name="payloads">With the default limits, some 4,000 small ones fit.</param>
+    /// <param name="options">Gives the options of each job. Default: the defaults.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the write.</param>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<IReadOnlyList<string>> EnqueueManyAsync<T>(
+        this LoomJobs queue,
+        IEnumerable<T> payloads,
+        Func<T, JobOptions?>? options = null,
+        CancellationToken cancellationToken = default
+    ) => Many(queue, payloads, PlainValues.OfJob<T>(), options, cancellationToken);
+
+    /// <summary>Enqueues many jobs in one transaction: all or none. Returns their ids, in order.</summary>
+    public static ValueTask<IReadOnlyList<string>> EnqueueManyAsync<T>(
+        this LoomJobs queue,
+        IEnumerable<T> payloads,
+        JsonTypeInfo<T> type,
+        Func<T, JobOptions?>? options = null,
+        CancellationToken cancellationToken = default
+    ) => Many(queue, payloads, PlainValues.OfJob(type), options, cancellationToken);
+
     /// <summary>Adds or changes a recurring job.</summary>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<JobSchedule> ScheduleAsync<T>(
@@ -65,10 +94,18 @@ public static class TypedJobExtensions
         T payload,
         JobScheduleOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => Checked(queue).ScheduleAsync(name, cron, PlainValues.OfJob<T>().Write(payload), options, cancellationToken);
+    ) =>
+        Checked(queue)
+            .ScheduleAsync(
+                name,
+                cron,
+                PlainValues.OfJob<T>().Write(payload),
+                JobScheduleOptions.For<T>(options),
+                cancellationToken
+            );
 
     /// <summary>The job's payload.</summary>
-    /// <exception cref="LoomException">The payload is no value of this type.</exception>
+    /// <exception cref="LoomException">The payload is no value of this type, or the job is of another kind.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static T GetPayload<T>(this JobClaim job) => Payload(Checked(job), PlainValues.OfJob<T>());
 
@@ -157,8 +194,29 @@ public static class TypedJobExtensions
         CancellationToken cancellationToken = default
     ) => Checked(job).HeartbeatAsync(PlainValues.OfJob(type).Write(progress), build, cancellationToken);
 
+    private static ValueTask<IReadOnlyList<string>> Many<T>(
+        LoomJobs queue,
+        IEnumerable<T> payloads,
+        ILoomSerializer<T> serializer,
+        Func<T, JobOptions?>? options,
+        CancellationToken token
+    ) =>
+        Checked(queue)
+            .EnqueueManyAsync(
+                Checked(payloads)
+                    .Select(one =>
+                        ((ReadOnlyMemory<byte>)serializer.Write(one), JobKindAttribute.Add<T>(options?.Invoke(one)))
+                    ),
+                token
+            );
+
     private static T Payload<T>(JobClaim job, ILoomSerializer<T> serializer) =>
-        serializer.Read(job.Held.Keys.Payload.Text(job.Id), job.Payload);
+        (job.Held.Record.Kind, JobKindAttribute.Of<T>()) is ({ } stored, { } asked) && stored != asked
+            ? throw new LoomException(
+                LoomErrorCode.UnreadableRecord,
+                $"The job {job.Id} is of the kind '{stored}', and {typeof(T).Name} is of the kind '{asked}'. Nothing was applied. If the type was renamed, give it [JobKind(\"{stored}\")]."
+            )
+            : serializer.Read(job.Held.Keys.Payload.Text(job.Id), job.Payload);
 
     private static T? Progress<T>(JobClaim job, ILoomSerializer<T> serializer) =>
         job.Progress.IsEmpty ? default : serializer.Read(job.Held.Keys.Progress.Text(job.Id), job.Progress);

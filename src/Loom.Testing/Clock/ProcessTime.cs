@@ -34,6 +34,8 @@ internal sealed class ProcessTime(TestClock clock) : TimeProvider, IBrakedClock
         return brake;
     }
 
+    public IDisposable Watch(IBackgroundWork work) => clock.Workers.Add(this, work);
+
     public void SetPaused(bool isPaused)
     {
         lock (clock.Gate)

@@ -12,7 +12,7 @@ namespace Loom.Testing.Clock;
 internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long> pass)
 {
     /// <summary>Real time in which a holder must have renewed. Only a thread that is blocked takes so long.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Leases count nanoseconds in 63 bits, which are 292 years.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromDays(200 * 365);
@@ -27,6 +27,8 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
     public AlarmQueue<TestTimer> Timers { get; } = new();
 
     public AlarmQueue<ClockBrake> Brakes { get; } = new();
+
+    public WatchedWorkers Workers => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     /// <summary>Ticks since the start.</summary>
     public long Now => Volatile.Read(ref now);
@@ -43,7 +45,7 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
     }
 
     /// <summary>Advances that are asked for together run one after the other.</summary>
-    public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken)
+    public Task AdvanceAsync(TimeSpan by, bool runsJobs, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(by, TimeSpan.Zero);
         lock (gate)
@@ -57,20 +59,23 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
                 async () =>
                 {
                     await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                    await RunAsync(Now + by.Ticks, cancellationToken).ConfigureAwait(false);
+                    await RunAsync(Now + by.Ticks, runsJobs, cancellationToken).ConfigureAwait(false);
                 },
                 CancellationToken.None
             );
         }
     }
 
-    private async Task RunAsync(long target, CancellationToken cancellationToken)
+    private async Task RunAsync(long target, bool runsJobs, CancellationToken cancellationToken)
     {
+        // When the workers have work again; null: they must be asked, since something has happened.
+        long? work = null;
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
             TestTimer? due = null;
             Task? braked = null;
+            bool asks = false;
             lock (gate)
             {
                 if (Timers.NextDue <= now)
@@ -81,9 +86,13 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
                 {
                     braked = (released ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
                 }
+                else if (work is null)
+                {
+                    asks = true;
+                }
                 else if (now < target)
                 {
-                    long next = Math.Min(target, Math.Min(Timers.NextDue, Brakes.NextDue));
+                    long next = Math.Min(Math.Min(target, work.Value), Math.Min(Timers.NextDue, Brakes.NextDue));
                     Volatile.Write(ref now, now + pass(next - now));
                 }
                 else
@@ -92,6 +101,9 @@ internal sealed class TestClock(DateTimeOffset start, Lock gate, Func<long, long
                 }
             }
 
+            work = asks
+                ? (await Workers.SettleAsync(runsJobs, cancellationToken).ConfigureAwait(false) - start).Ticks
+                : null;
             due?.FireIfDue();
             if (braked is not null)
             {

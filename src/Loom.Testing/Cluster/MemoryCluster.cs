@@ -47,8 +47,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     public LoomTestProcess StartProcess(string datacenter) => Locked(() => Running(datacenter).StartProcess());
 
-    public Task AdvanceAsync(TimeSpan by, CancellationToken cancellationToken) =>
-        Locked(() => clock.AdvanceAsync(by, cancellationToken));
+    public Task AdvanceAsync(TimeSpan by, bool runsJobs, CancellationToken cancellationToken) =>
+        Locked(() => clock.AdvanceAsync(by, runsJobs, cancellationToken));
 
     public void Cut(string datacenter) => Fault(() => loop.Network.Cut(Find(datacenter).Member.Id));
 

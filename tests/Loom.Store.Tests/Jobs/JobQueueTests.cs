@@ -95,7 +95,7 @@ internal sealed class JobQueueTests
             await (await worker.NextAsync()).FailAsync("no");
             Assert.That(
                 (await jobs.InfoAsync(id)).DueAt - test.Time.GetUtcNow(),
-                Is.EqualTo(TimeSpan.FromSeconds(seconds))
+                Is.InRange(TimeSpan.FromSeconds(seconds * 0.8), TimeSpan.FromSeconds(seconds))
             );
             await worker.NothingIsDueAsync(jobs);
             await test.AdvanceAsync(TimeSpan.FromSeconds(seconds));
@@ -115,7 +115,7 @@ internal sealed class JobQueueTests
         Assert.That(await jobs.RemoveAsync(id), Is.False, "it runs");
         await revived.FailAsync("hopeless", retry: false);
         Assert.That(await jobs.RemoveAsync(id));
-        Assert.That(Keys(test.Store), Is.Empty);
+        Assert.That(Keys(test.Store).Where(key => !key.Contains("/timer/", StringComparison.Ordinal)), Is.Empty);
     }
 
     [Test]

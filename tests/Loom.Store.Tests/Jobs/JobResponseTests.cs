@@ -147,10 +147,10 @@ internal sealed class JobResponseTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         FailingOnce logs = new();
-        using JobWorkerService<JobSampleTests.Exporter> service = new(
+        using JobWorkerService service = new(
             new LoomJobs(store, "q"),
             new ServiceCollection().BuildServiceProvider(),
-            new JobWorkerOptions { LoggerFactory = logs }
+            new QueueHandlers("q") { Options = { LoggerFactory = logs } }
         );
         await service.StartAsync(default);
         await Wait.UntilAsync(

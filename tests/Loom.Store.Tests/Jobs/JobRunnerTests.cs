@@ -23,8 +23,8 @@ internal sealed class JobRunnerTests
             AsyncStateTracker.Token seen = changes.CurrentState;
             DateTimeOffset? until = i % 2 == 0 ? null : frozen.GetUtcNow().AddSeconds(1);
             Task change = Task.Run(() => changes.TryAdvance());
-            await changes
-                .WaitUntilAsync(seen, until, frozen, CancellationToken.None)
+            await new IdleWait(changes, frozen)
+                .UntilAsync(seen, until, CancellationToken.None)
                 .WaitAsync(TimeSpan.FromMinutes(2));
             await change;
         }

@@ -9,6 +9,46 @@ namespace Loom.Store.Tests.Jobs;
 internal sealed class JobScheduleTests
 {
     [Test]
+    public async Task A_day_of_the_test_clock_fires_each_hour([Values] bool waitsForHandlers)
+    {
+        await using RunningQueue queue = new RunningQueue().Start(2);
+        await queue.Jobs.ScheduleAsync("s", "@hourly");
+        await (
+            waitsForHandlers
+                ? queue.Test.RunJobsAsync(TimeSpan.FromDays(1))
+                : queue.Test.AdvanceAsync(TimeSpan.FromDays(1))
+        );
+        await queue.Test.RunJobsAsync();
+        Assert.That(queue.Begun, Has.Length.EqualTo(24).And.Unique);
+    }
+
+    [Test]
+    public async Task Schedules_that_are_due_together_fire_in_one_entry()
+    {
+        await using RunningQueue queue = new();
+        for (int i = 0; i < 100; i++)
+        {
+            await queue.Jobs.ScheduleAsync($"s{i}", "@hourly");
+        }
+
+        await using JobWorker worker = queue.Jobs.OpenWorker();
+        await queue.Test.AdvanceAsync(TimeSpan.FromHours(1));
+        IReadOnlyList<KeyValue> fired = queue.Test.Store.Range(new(queue.Jobs.Keys.Open.All)).Pairs;
+        Assert.That(fired.CountBy(job => job.CreateRevision).Select(entry => entry.Value), Is.EqualTo([100]));
+    }
+
+    [Test]
+    public async Task A_schedule_skips_its_times_while_its_last_job_has_not_ended()
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = (job, token) =>
+            queue.Begun.Length == 1 ? job.PostponeAsync(TimeSpan.FromMinutes(150), token).AsTask() : Task.CompletedTask;
+        await queue.Jobs.ScheduleAsync("s", "@hourly", options: new() { SkipIfRunning = true });
+        await queue.Test.RunJobsAsync(TimeSpan.FromHours(5));
+        Assert.That(queue.Begun.Select(id => id[13..15]), Is.EqualTo((string[])["01", "01", "04", "05"]));
+    }
+
+    [Test]
     public async Task Three_workers_enqueue_each_time_once()
     {
         await using LoomTestStore test = new();

@@ -256,6 +256,8 @@ internal sealed class LoomTestStoreTests
 
         public IClockBrake Brake() => ((IBrakedClock)time).Brake();
 
+        public IDisposable Watch(IBackgroundWork work) => ((IBrakedClock)time).Watch(work);
+
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
             time.CreateTimer(
                 _ => Task.Delay(2).ContinueWith(_ => callback(state), TaskScheduler.Default),

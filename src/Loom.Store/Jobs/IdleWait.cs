@@ -2,21 +2,51 @@ using DotNext.Threading;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>A waiter takes the tracker's current state, then reads, then waits. So it misses no change.</summary>
-internal static class StateTrackerExtensions
+/// <summary>
+/// The wait of one loop for its next work. The loop takes the tracker's current state, then reads, then waits. So it
+/// misses no change.
+/// </summary>
+internal sealed class IdleWait(AsyncStateTracker changes, TimeProvider time)
 {
     // Timers count elapsed time. A wall clock that is set forward is noticed after this long.
     private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(1);
 
+    private volatile Sleep? sleeping;
+
+    /// <summary>For a test's clock: the loop has no work before this time. The past: it has work, or may have.</summary>
+    public DateTimeOffset IdleUntil()
+    {
+        if (sleeping is not { } sleep || !sleep.Seen.Equals(changes.CurrentState))
+        {
+            return DateTimeOffset.MinValue;
+        }
+
+        // Its timer is up to a millisecond later, and that clock does not move while the loop has work.
+        if (sleep.Until <= time.GetUtcNow())
+        {
+            changes.TryAdvance();
+        }
+
+        return sleep.Until ?? DateTimeOffset.MaxValue;
+    }
+
     /// <summary>Returns at a change after <paramref name="seen"/>, at the given time of the wall clock, or earlier.</summary>
-    public static async Task WaitUntilAsync(
-        this AsyncStateTracker changes,
-        AsyncStateTracker.Token seen,
-        DateTimeOffset? until,
-        TimeProvider time,
-        CancellationToken token
-    )
+    public async Task UntilAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        sleeping = new Sleep(seen, until);
+        try
+        {
+            await SleepAsync(seen, until, token).ConfigureAwait(false);
+        }
+        finally
+        {
+            sleeping = null;
+        }
+    }
+
+    private async Task SleepAsync(AsyncStateTracker.Token seen, DateTimeOffset? until, CancellationToken token)
     {
         if (until is not { } moment)
         {
@@ -49,4 +79,6 @@ internal static class StateTrackerExtensions
         ended.Cancel();
         token.ThrowIfCancellationRequested();
     }
+
+    private sealed record Sleep(AsyncStateTracker.Token Seen, DateTimeOffset? Until);
 }

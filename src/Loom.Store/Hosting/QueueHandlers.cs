@@ -1,0 +1,71 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store.Hosting;
+
+/// <summary>The handlers that a host has for one queue. They share one worker.</summary>
+internal sealed class QueueHandlers(string queue)
+{
+    /// <summary>The handler of <c>AddJobWorker</c> stands under this kind.</summary>
+    public const string NoKind = "";
+
+    private readonly Dictionary<string, Func<IServiceProvider, JobClaim, CancellationToken, Task>> byKind = [];
+
+    public JobWorkerOptions Options { get; } = new();
+
+    /// <summary>Null: the only handler takes all jobs, as it did before jobs had kinds.</summary>
+    public IReadOnlyCollection<string>? Kinds => byKind.Keys.Any(kind => kind != NoKind) ? byKind.Keys : null;
+
+    public void Add(string kind, Func<IServiceProvider, JobClaim, CancellationToken, Task> handler)
+    {
+        if (!byKind.TryAdd(kind, handler))
+        {
+            string jobs = kind == NoKind ? "jobs without a kind" : $"the kind '{kind}'";
+            throw new InvalidOperationException(
+                $"The queue {queue} has a handler for {jobs} already. Remove one, or give its payload another [JobKind]."
+            );
+        }
+    }
+
+    /// <summary>The options of the worker in a host that was built.</summary>
+    public JobWorkerOptions OptionsIn(IServiceProvider services)
+    {
+        JobWorkerOptions options = Options.Checked();
+        options.Kinds = Kinds ?? options.Kinds;
+        options.LoggerFactory ??= services.GetService<ILoggerFactory>();
+        options.OnDead = async (job, token) =>
+        {
+            await (Options.OnDead?.Invoke(job, token) ?? Task.CompletedTask).ConfigureAwait(false);
+            AsyncServiceScope scope = services.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
+            {
+                foreach (IJobMiddleware middleware in scope.ServiceProvider.GetServices<IJobMiddleware>())
+                {
+                    await middleware.OnDeadAsync(job, token).ConfigureAwait(false);
+                }
+            }
+        };
+        return options;
+    }
+
+    public async Task RunAsync(IServiceProvider services, JobClaim job, CancellationToken token)
+    {
+        AsyncServiceScope scope = services.CreateAsyncScope();
+        await using (scope.ConfigureAwait(false))
+        {
+            Func<Task> run = () =>
+                (byKind.GetValueOrDefault(job.Held.Record.Kind ?? NoKind) ?? byKind[NoKind])(
+                    scope.ServiceProvider,
+                    job,
+                    token
+                );
+            foreach (IJobMiddleware middleware in scope.ServiceProvider.GetServices<IJobMiddleware>().Reverse())
+            {
+                Func<Task> inner = run;
+                run = () => middleware.RunAsync(job, inner, token);
+            }
+
+            await run().ConfigureAwait(false);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using System.Reflection;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Gives a type of payload the name under which its jobs are stored. Without it, the kind is the type's name, without
+/// its namespace. So add it before you rename a type whose jobs may still wait.
+/// </summary>
+/// <param name="name">1 to 200 characters, without '/'.</param>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Interface)]
+public sealed class JobKindAttribute(string name) : Attribute
+{
+    /// <summary>The name of the kind.</summary>
+    public string Name => name;
+
+    /// <summary>Null: the type does not say what its job is for, as text, numbers, lists and anonymous types do not.</summary>
+    internal static string? Of<T>() => Known<T>.Kind;
+
+    /// <summary>The options, with the kind of the type unless they name one.</summary>
+    internal static JobOptions? Add<T>(JobOptions? options) =>
+        options is null ? Known<T>.Options
+        : options.Kind is null ? options with { Kind = Of<T>() }
+        : options;
+
+    private static class Known<T>
+    {
+        public static readonly string? Kind = typeof(T).GetCustomAttribute<JobKindAttribute>()?.Name
+            ?? (IsOwn(typeof(T)) ? typeof(T).Name : null);
+
+        public static readonly JobOptions Options = new() { Kind = Kind };
+
+        private static bool IsOwn(Type type) =>
+            type is { IsGenericType: false, IsArray: false, Name: not ['<', ..] }
+            && type.Namespace?.Split('.')[0] != nameof(System);
+    }
+}

@@ -1,0 +1,63 @@
+namespace Loom.Store.Jobs;
+
+/// <summary>What to write for a job whose timer has fired.</summary>
+/// <param name="Writes">Each has the conditions under which it is right. So any worker may send them, at any time.</param>
+/// <param name="IsLast">After them the timer has served. Otherwise the job must be read again.</param>
+internal sealed record JobMoves(IReadOnlyList<Transaction> Writes, bool IsLast = true)
+{
+    public static JobMoves None { get; } = new([]);
+
+    /// <summary>Releases a parked job, moves a graph on, or forgets a job that has expired (J6).</summary>
+    public static JobMoves Of(
+        JobKeys keys,
+        string id,
+        (StoredJob? Job, List<StoredJob> Steps) read,
+        JobWorkerOptions options,
+        DateTimeOffset now
+    )
+    {
+        (StoredJob? job, List<StoredJob> steps) = read;
+        if (steps.Count > 0 && job?.Record.IsGraph != true)
+        {
+            // Another job has taken the key of their graph.
+            return new([.. steps.Select(step => When(step, JobWrites.Forget(keys, step.Id)))], IsLast: false);
+        }
+
+        if (job is { State: JobState.Dead or JobState.Cancelled } or { State: JobState.Done, Record.IsGraph: true })
+        {
+            TimeSpan kept = job.State == JobState.Done ? options.KeepDone : options.KeepDead;
+            JobRecord ended = job.Record with
+            {
+                ExpiresAt = job.Record.ExpiresAt ?? (job.Record.EndedAt ?? now) + kept,
+            };
+            Operation[] keep =
+            [
+                keys.Ended.Put(id, ended.ToBytes()),
+                JobWrites.Timer(keys, id, ended, ended.ExpiresAt.Value),
+            ];
+            return new([When(job, ended.ExpiresAt > now ? keep : Forget(keys, job))]);
+        }
+
+        // The write that parks a job sets its timer. So a timer that comes too early is that of an earlier job with this key.
+        if (job is not { IsParked: true, Record: var record } || JobWrites.ReleaseTime(record) > now)
+        {
+            return None;
+        }
+
+        return record.IsGraph
+            ? new GraphMoves(keys, job, steps, now).Next()
+            : new([When(job, JobWrites.Release(keys, id, record))]);
+    }
+
+    /// <summary>Deletes a job with its steps and its timer.</summary>
+    public static Operation[] Forget(JobKeys keys, StoredJob job) =>
+        [
+            .. JobWrites.Forget(keys, job.Id),
+            .. job.Record.IsGraph ? JobWrites.ForgetSteps(keys, job.Id) : [],
+            .. (job.IsParked ? JobWrites.ReleaseTime(job.Record) : job.Record.ExpiresAt) is { } timer
+                ? (Operation[])[new DeleteOperation(KeyRange.Single(keys.TimerAt(timer, job.Id)))]
+                : [],
+        ];
+
+    public static Transaction When(StoredJob job, Operation[] writes) => new([job.Unchanged], writes, []);
+}

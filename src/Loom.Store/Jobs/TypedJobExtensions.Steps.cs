@@ -1,0 +1,89 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Typed;
+
+namespace Loom.Store;
+
+// Steps and their results.
+public static partial class TypedJobExtensions
+{
+    /// <summary>Adds a step that waits for the steps named in <paramref name="after"/>. Returns its name.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static string Add<T>(
+        this JobGraph graph,
+        string name,
+        T payload,
+        IEnumerable<string>? after = null,
+        JobOptions? options = null
+    ) => Checked(graph).AddTyped<T>(Checked(name), PlainValues.OfJob<T>().Write(payload), after, options);
+
+    /// <summary>Adds a step that waits for the steps named in <paramref name="after"/>. Returns its name.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static string Add<T>(
+        this JobGraph graph,
+        string name,
+        T payload,
+        JsonTypeInfo<T> type,
+        IEnumerable<string>? after = null,
+        JobOptions? options = null
+    ) => Checked(graph).AddTyped<T>(Checked(name), PlainValues.OfJob(type).Write(payload), after, options);
+
+    /// <summary>Sets the step that runs once when the graph has failed for good.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static void OnFailure<T>(this JobGraph graph, T payload, JobOptions? options = null) =>
+        Checked(graph).AddTyped<T>(null, PlainValues.OfJob<T>().Write(payload), null, options);
+
+    /// <summary>Sets the step that runs once when the graph has failed for good.</summary>
+    [OverloadResolutionPriority(-1)]
+    public static void OnFailure<T>(this JobGraph graph, T payload, JsonTypeInfo<T> type, JobOptions? options = null) =>
+        Checked(graph).AddTyped<T>(null, PlainValues.OfJob(type).Write(payload), null, options);
+
+    /// <summary>Sets what the completion stores as the job's result.</summary>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static void SetResult<T>(this JobClaim job, T result) =>
+        Checked(job).SetResult(PlainValues.OfJob<T>().Write(result));
+
+    /// <summary>Sets what the completion stores as the job's result.</summary>
+    public static void SetResult<T>(this JobClaim job, T result, JsonTypeInfo<T> type) =>
+        Checked(job).SetResult(PlainValues.OfJob(type).Write(result));
+
+    /// <summary>The result of another step. The default of the type if that step is not done, or has set none.</summary>
+    /// <exception cref="ArgumentException">This job is no step, or its graph has no such step.</exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static ValueTask<T?> GetResultAsync<T>(
+        this JobClaim job,
+        string step,
+        CancellationToken cancellationToken = default
+    ) => ResultAsync(Checked(job), step, PlainValues.OfJob<T>(), cancellationToken);
+
+    /// <summary>The result of another step. The default of the type if that step is not done, or has set none.</summary>
+    /// <exception cref="ArgumentException">This job is no step, or its graph has no such step.</exception>
+    public static ValueTask<T?> GetResultAsync<T>(
+        this JobClaim job,
+        string step,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken = default
+    ) => ResultAsync(Checked(job), step, PlainValues.OfJob(type), cancellationToken);
+
+    /// <summary>The job's result. The default of the type if the job is not done, or has set none.</summary>
+    /// <exception cref="LoomException">The result is no value of this type.</exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static T? GetResult<T>(this JobDetails job) =>
+        Checked(job).Result.IsEmpty ? default : PlainValues.OfJob<T>().Read(job.Info.Id, job.Result);
+
+    /// <summary>The job's result. The default of the type if the job is not done, or has set none.</summary>
+    /// <exception cref="LoomException">The result is no value of this type.</exception>
+    public static T? GetResult<T>(this JobDetails job, JsonTypeInfo<T> type) =>
+        Checked(job).Result.IsEmpty ? default : PlainValues.OfJob(type).Read(job.Info.Id, job.Result);
+
+    private static async ValueTask<T?> ResultAsync<T>(
+        JobClaim job,
+        string step,
+        ILoomSerializer<T> serializer,
+        CancellationToken token
+    ) =>
+        await job.GetResultAsync(step, token).ConfigureAwait(false) is { IsEmpty: false } result
+            ? serializer.Read(step, result)
+            : default;
+}

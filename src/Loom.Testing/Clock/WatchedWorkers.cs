@@ -1,0 +1,73 @@
+using System.Diagnostics;
+using Loom.Store.Locks;
+
+namespace Loom.Testing.Clock;
+
+/// <summary>The workers of jobs that use a test's clock. They run on other threads, and the clock waits for them.</summary>
+internal sealed class WatchedWorkers(TestClock clock)
+{
+    private volatile Watched[] all = [];
+
+    public IDisposable Add(ProcessTime process, IBackgroundWork work)
+    {
+        Watched added = new(this, process, work);
+        lock (clock.Gate)
+        {
+            all = [.. all, added];
+        }
+
+        return added;
+    }
+
+    /// <summary>Waits until no worker has anything to do now. Returns when the first has work again.</summary>
+    public async Task<DateTimeOffset> SettleAsync(bool withHandlers, CancellationToken cancellationToken)
+    {
+        // One worker may give another work just after that one was asked. So two rounds in a row must find all idle.
+        long began = Stopwatch.GetTimestamp();
+        for (int round = 0, quiet = 0; ; round++)
+        {
+            Watched[] running = Array.FindAll(all, one => !one.Process.IsPaused);
+            DateTimeOffset first = DateTimeOffset.MaxValue;
+            foreach (Watched one in running)
+            {
+                DateTimeOffset until = await one.Work.IdleUntilAsync(withHandlers).ConfigureAwait(false);
+                first = until < first ? until : first;
+            }
+
+            quiet = first > clock.UtcNow ? quiet + 1 : 0;
+            if (quiet >= Math.Clamp(running.Length, 1, 2))
+            {
+                return first;
+            }
+
+            if (Stopwatch.GetElapsedTime(began) > TestClock.Timeout)
+            {
+                throw new TimeoutException(
+                    $"The clock stopped at {clock.UtcNow:O}: a worker of jobs was busy for a minute of real time. "
+                        + "Look for a handler that blocks, waits for the test's clock, or is retried without a delay."
+                );
+            }
+
+            await (round < 20 ? Task.CompletedTask : Task.Delay(1, cancellationToken)).ConfigureAwait(
+                ConfigureAwaitOptions.ForceYielding
+            );
+        }
+    }
+
+    private void Remove(Watched gone)
+    {
+        lock (clock.Gate)
+        {
+            all = Array.FindAll(all, one => one != gone);
+        }
+    }
+
+    private sealed class Watched(WatchedWorkers owner, ProcessTime process, IBackgroundWork work) : IDisposable
+    {
+        public ProcessTime Process => process;
+
+        public IBackgroundWork Work => work;
+
+        public void Dispose() => owner.Remove(this);
+    }
+}
