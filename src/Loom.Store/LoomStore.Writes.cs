@@ -92,9 +92,21 @@ public sealed partial class LoomStore
         }
 
         TransactionReads.ThrowIfInside(this);
-        ProposalResult response = await Access
-            .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
-            .ConfigureAwait(false);
+        ProposalResult response;
+        try
+        {
+            response = await Access
+                .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (LoomException refusal)
+            when (refusal.Code == LoomErrorCode.FutureRevision
+                && Transactions.MapGuard.Explain(transaction, key => Get(key) is not null) is { } explained
+            )
+        {
+            throw explained;
+        }
+
         return response.Result as TransactionResult
             ?? new TransactionResult
             {

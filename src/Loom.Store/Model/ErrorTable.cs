@@ -255,6 +255,18 @@ internal static class ErrorTable
             "A stored key or value cannot be read as the type that the caller asks for.",
             "Read it with the type and serializer that wrote it, or replace it."
         ),
+        new(
+            LoomErrorCode.OutdatedMap,
+            "outdated map",
+            "The map of this process lacks an index that the store has, or a record has a higher version. Nothing was applied.",
+            "Run the version of the application that has the index or the version. Remove an index that is no longer needed with LoomMap.DropIndexAsync."
+        ),
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            "index not built",
+            "An index was added to a map that has records, and it does not agree with them yet.",
+            "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
+        ),
     ];
 
     private static readonly Dictionary<LoomErrorCode, LoomError> ByCode = All.ToDictionary(error => error.Code);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace Loom.Store.Transactions;
 
@@ -12,6 +13,12 @@ internal static class TransactionErrors
                 CultureInfo.InvariantCulture,
                 $"The transaction has read more than {ReadSet.MaxConditions:N0} keys and ranges. Nothing was applied. Read less, for example by keeping a count in a key."
             )
+        );
+
+    public static LoomException BlindWrite(ReadOnlyMemory<byte> marker) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The key '{Encoding.UTF8.GetString(marker.Span)}' says that its map has an index or a version, and this process has neither. Nothing was applied. Give the map its indexes and version, and write it with CommitAsync."
         );
 
     public static InvalidOperationException NotInCommit(string what) =>

@@ -9,25 +9,34 @@ namespace Loom.Store.Typed;
 /// <param name="Name">The name of the index.</param>
 /// <param name="Prefix">What the keys of all entries begin with.</param>
 /// <param name="IsUnique">Two records cannot have the same value.</param>
-/// <param name="Select">The indexed value of a record as text; null: the record is not in the index.</param>
-internal sealed record IndexLayout<TValue>(string Name, string Prefix, bool IsUnique, Func<TValue, string?> Select)
+/// <param name="Type">What the stored definition says about the form of the entries.</param>
+/// <param name="Select">The indexed values of a record as text.</param>
+internal sealed record IndexLayout<TValue>(
+    string Name,
+    string Prefix,
+    bool IsUnique,
+    string Type,
+    Func<TValue, IEnumerable<string>> Select
+)
 {
-    public string? EntryOf(string id, TValue value) =>
-        Select(value) is { } text ? Prefix + text + KeyFormat.Separator + (IsUnique ? "" : id) : null;
+    public StoredIndex Stored(long build) => new(Name, Type, build);
+
+    public string[] EntriesOf(string id, TValue value) =>
+        [.. Select(value).Distinct().Select(text => Prefix + text + KeyFormat.Separator + (IsUnique ? "" : id))];
 
     /// <summary>
-    /// The entry of a stored record. The record may be older than the index, and make the selector throw. Then it has
+    /// The entries of a stored record. The record may be older than the index, and make the selector throw. Then it has
     /// no entry, and must not stop the write that mends it.
     /// </summary>
-    public string? EntryOfStored(string id, TValue value)
+    public string[] EntriesOfStored(string id, TValue value)
     {
         try
         {
-            return EntryOf(id, value);
+            return EntriesOf(id, value);
         }
         catch (Exception exception) when (exception is not OutOfMemoryException)
         {
-            return null;
+            return [];
         }
     }
 

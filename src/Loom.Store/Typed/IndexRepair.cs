@@ -3,8 +3,8 @@ using static Loom.Store.Conditions;
 namespace Loom.Store.Typed;
 
 /// <summary>
-/// Makes an index agree with the records. Each entry is mended under the condition that its record has not changed, so
-/// writers need not stop.
+/// Makes an index agree with the records. It stores the definition first, so every write from then on keeps the index.
+/// Each entry is mended under the condition that its record and the definition have not changed, so writers need not stop.
 /// </summary>
 internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, IndexLayout<TValue> index, Writer writer)
 {
@@ -14,16 +14,36 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
     private const int FirstStep = 256;
 
     private long mended;
+    private long build;
 
     public async ValueTask<long> RunAsync(CancellationToken ct)
     {
-        await writer.Store.ReadBarrierAsync(ct).ConfigureAwait(false);
+        MapWriter<TKey, TValue> writes = new(map, writer);
+        await writes.DefineAsync(Begin, ct).ConfigureAwait(false);
 
         // Stale entries go first: one of them may hold a unique value that a record needs.
         await MendAllAsync(index.Prefix, DeleteIfStale, ct).ConfigureAwait(false);
         await MendAllAsync(map.RecordPrefix, AddIfMissing, ct).ConfigureAwait(false);
+        await writes.DefineAsync(Finish, ct).ConfigureAwait(false);
         return mended;
     }
+
+    private Transaction? Begin(SeenDefinition<TKey, TValue> seen)
+    {
+        seen.RequireAllIndexes();
+        StoredIndex? stored = seen.Value.Find(index.Name);
+        build = stored?.Build ?? seen.Revision + 1;
+        return stored is null || seen.Revision == 0 ? seen.Save(seen.Value.With(index.Stored(build))) : null;
+    }
+
+    private Transaction? Finish(SeenDefinition<TKey, TValue> seen) =>
+        RequireSameIndex(seen).Build == 0 ? null : seen.Save(seen.Value.With(index.Stored(0)));
+
+    /// <summary>A drop deletes the entries that this run has written, even if another run then stores the index again.</summary>
+    private StoredIndex RequireSameIndex(SeenDefinition<TKey, TValue> seen) =>
+        seen.Value.Find(index.Name) is { } stored && (stored == index.Stored(build) || stored == index.Stored(0))
+            ? stored
+            : throw TypedErrors.Dropped(map.Name, index.Name);
 
     private Task MendAllAsync(string prefix, Func<KeyValue, Transaction?> plan, CancellationToken ct) =>
         Parallel.ForEachAsync(
@@ -34,9 +54,12 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
                 using Attempts attempts = new(writer.Store, map.Timeout, token);
                 while (plan(pair) is { } write)
                 {
-                    if ((await writer.TransactAsync(write, token).ConfigureAwait(false)).Succeeded)
+                    SeenDefinition<TKey, TValue> seen = new(map, new Reader(writer.Store));
+                    RequireSameIndex(seen);
+                    Transaction guarded = write with { Compares = [.. write.Compares, seen.Unchanged] };
+                    if ((await writer.TransactAsync(guarded, token).ConfigureAwait(false)).Succeeded)
                     {
-                        Interlocked.Increment(ref mended);
+                        Interlocked.Add(ref mended, write.Success.Count);
                         return;
                     }
 
@@ -54,7 +77,7 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
 
         string id = KeyText.Of(entry.Value);
         SeenRecord<TKey, TValue> seen = new(map, new Reader(writer.Store), id);
-        return seen.Revision != 0 && index.EntryOfStored(id, seen.Value!) == KeyText.Of(entry.Key)
+        return seen.Revision != 0 && index.EntriesOfStored(id, seen.Value!).Contains(KeyText.Of(entry.Key))
             ? null
             : new Transaction(
                 [seen.Unchanged, ModRevision(entry.Key) == entry.ModRevision],
@@ -69,7 +92,8 @@ internal sealed class IndexRepair<TKey, TValue>(MapLayout<TKey, TValue> map, Ind
         SeenRecord<TKey, TValue> seen = new(map, new Reader(writer.Store), id);
         List<Compare> conditions = [seen.Unchanged];
         List<Operation> operations = [];
-        if (seen.Revision != 0 && index.EntryOf(id, seen.Value!) is { } entry)
+        seen.RequireFewEntries();
+        foreach (string entry in seen.Revision == 0 ? [] : index.EntriesOf(id, seen.Value!))
         {
             seen.Claim(index, entry, seen.Lease, conditions, operations);
         }

@@ -16,20 +16,30 @@ internal sealed class KeyFormat
 
     private readonly Type[] parts;
     private readonly bool isTuple;
+    private readonly bool isIndexed;
 
+    /// <param name="type">The type of the keys.</param>
+    /// <param name="isIndexed">They are values of an index. Those are never read back, so they may lose a scale or a kind.</param>
     /// <exception cref="NotSupportedException">Keys of this type have no order here.</exception>
-    public KeyFormat(Type type)
+    public KeyFormat(Type type, bool isIndexed = false)
     {
-        type = Nullable.GetUnderlyingType(type) ?? type;
+        this.isIndexed = isIndexed;
+        type = Underlying(type);
         isTuple = type.IsValueType && type.IsGenericType && typeof(ITuple).IsAssignableFrom(type);
         parts = isTuple ? type.GetGenericArguments() : [type];
-        if (!Array.TrueForAll(parts, KeyPart.Supports))
+        parts = isIndexed ? Array.ConvertAll(parts, Underlying) : parts;
+        if (!Array.TrueForAll(parts, part => KeyPart.FormOf(part, isIndexed) is not null))
         {
             throw new NotSupportedException(
-                $"{type} cannot be a key. Use a string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them."
+                isIndexed
+                    ? $"{type} cannot be indexed. Use a type that can be a key, DateTime, decimal, or a flat tuple of up to seven of them. For a list, use AddListIndex."
+                    : $"{type} cannot be a key. Use a string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them."
             );
         }
     }
+
+    /// <summary>The forms of the parts, as the definition of an index stores them.</summary>
+    public string Forms => string.Join(", ", parts.Select(part => KeyPart.FormOf(part, isIndexed)));
 
     public bool BeginsWithText => parts[0] == typeof(string);
 
@@ -42,15 +52,15 @@ internal sealed class KeyFormat
         }
 
         ITuple tuple = (ITuple)key;
-        return string.Join(Separator, parts.Select((part, i) => KeyPart.Write(part, tuple[i])));
+        return string.Join(Separator, parts.Select((part, i) => WritePart(part, tuple[i])));
     }
 
     /// <summary>The text of the first parts of a tuple.</summary>
-    public string WriteFirst(object[] first)
+    public string WriteFirst(object?[] first)
     {
         ArgumentNullException.ThrowIfNull(first);
         return first.Length > 0 && first.Length <= parts.Length
-            ? string.Join(Separator, first.Select((part, i) => KeyPart.Write(parts[i], part)))
+            ? string.Join(Separator, first.Select((part, i) => WritePart(parts[i], part)))
             : throw new ArgumentException($"Give from 1 to {parts.Length} parts of the key.", nameof(first));
     }
 
@@ -67,4 +77,9 @@ internal sealed class KeyFormat
         object[] values = [.. parts.Select((part, i) => KeyPart.Read(part, texts[i]))];
         return (TKey)(isTuple ? Activator.CreateInstance(typeof(TKey), values)! : values[0]);
     }
+
+    private static Type Underlying(Type type) => Nullable.GetUnderlyingType(type) ?? type;
+
+    private string WritePart(Type type, object? part) =>
+        part is null && isIndexed ? KeyPart.Null : KeyPart.Write(type, part);
 }

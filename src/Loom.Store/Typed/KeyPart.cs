@@ -8,16 +8,22 @@ namespace Loom.Store.Typed;
 /// </summary>
 internal static class KeyPart
 {
+    /// <summary>No escaped string is this text. It sorts before all values but the empty string, which has no bytes.</summary>
+    public const string Null = "\u0001";
+
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'Z'";
     private static readonly CultureInfo Invariant = CultureInfo.InvariantCulture;
 
-    public static bool Supports(Type type) =>
-        IsInteger(type)
-        || type == typeof(string)
-        || type == typeof(bool)
-        || type == typeof(Guid)
-        || type == typeof(DateOnly)
-        || type == typeof(DateTimeOffset);
+    /// <summary>The name of a type's text. Types with the same name can share an index. Null: the type has none.</summary>
+    public static string? FormOf(Type type, bool isIndexed) =>
+        IsInteger(type) ? "integer"
+        : type == typeof(string) ? "string"
+        : type == typeof(bool) ? "bool"
+        : type == typeof(Guid) ? "guid"
+        : type == typeof(DateOnly) ? "date"
+        : type == typeof(DateTimeOffset) || (isIndexed && type == typeof(DateTime)) ? "time"
+        : isIndexed && type == typeof(decimal) ? "decimal"
+        : null;
 
     public static string Write(Type type, object? part)
     {
@@ -37,6 +43,12 @@ internal static class KeyPart
             Guid guid => guid.ToString("D"),
             DateOnly day => day.ToString("O", Invariant),
             DateTimeOffset time => time.UtcDateTime.ToString(TimeFormat, Invariant),
+            // An unspecified time counts as UTC: its entry must not depend on the zone of the process.
+            DateTime time => (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).ToString(
+                TimeFormat,
+                Invariant
+            ),
+            decimal number => WriteDecimal(number),
             _ when Convert.GetTypeCode(part) == TypeCode.UInt64 => Convert
                 .ToUInt64(part, Invariant)
                 .ToString("d20", Invariant),
@@ -59,6 +71,13 @@ internal static class KeyPart
     /// <summary>A minus sorts before all digits. The distance from the smallest number rises with the number.</summary>
     private static string WriteSigned(long number) =>
         number >= 0 ? number.ToString("d20", Invariant) : "-" + (number - long.MinValue).ToString("d19", Invariant);
+
+    /// <summary>29 digits, a point and 28 digits. After a minus each digit is taken from 9, which reverses the order.</summary>
+    private static string WriteDecimal(decimal number)
+    {
+        string digits = Math.Abs(number).ToString("f28", Invariant).PadLeft(58, '0');
+        return number >= 0 ? digits : "-" + string.Concat(digits.Select(c => c == '.' ? c : (char)('9' - c + '0')));
+    }
 
     private static object ReadInteger(Type type, string text)
     {

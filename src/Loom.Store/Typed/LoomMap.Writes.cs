@@ -1,5 +1,3 @@
-using Loom.Store.Typed;
-
 namespace Loom.Store;
 
 // Writes of one record. Those inside a larger transaction are in LoomStoreExtensions.
@@ -10,11 +8,11 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <see cref="LoomMapOptions.ChunkBytes"/> is stored in chunks, and readers see all of it or the value before.
     /// </summary>
     /// <exception cref="LoomException">
-    /// UniqueViolation. RequestTooLarge: more than 32 MiB or 64 chunks. Conflict or Overloaded: other writers of this
-    /// key used up <see cref="LoomMapOptions.Timeout"/>. Nothing was applied in these cases.
+    /// UniqueViolation. OutdatedMap. RequestTooLarge: more than 32 MiB or 64 chunks. Conflict or Overloaded: other
+    /// writers of this key used up <see cref="LoomMapOptions.Timeout"/>. Nothing was applied in these cases.
     /// </exception>
     public ValueTask<Revision> PutAsync(TKey key, TValue value, CancellationToken cancellationToken = default) =>
-        writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), lease: 0, cancellationToken);
+        writes.PutAsync(Layout.IdOf(key), value, Layout.Write(value), lease: 0, cancellationToken);
 
     /// <summary>Puts a record that is deleted when a lease ends, together with its index entries and chunks.</summary>
     /// <inheritdoc cref="PutAsync(TKey, TValue, CancellationToken)"/>
@@ -23,7 +21,7 @@ public sealed partial class LoomMap<TKey, TValue>
         TValue value,
         long lease,
         CancellationToken cancellationToken = default
-    ) => writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), lease, cancellationToken);
+    ) => writes.PutAsync(Layout.IdOf(key), value, Layout.Write(value), lease, cancellationToken);
 
     /// <summary>
     /// Puts a record that is deleted after a time, together with its index entries and chunks; returns its revision.
@@ -35,7 +33,7 @@ public sealed partial class LoomMap<TKey, TValue>
         TValue value,
         TimeSpan timeToLive,
         CancellationToken cancellationToken = default
-    ) => writes.PutAsync(Layout.IdOf(key), value, Layout.Serializer.Write(value), timeToLive, cancellationToken);
+    ) => writes.PutAsync(Layout.IdOf(key), value, Layout.Write(value), timeToLive, cancellationToken);
 
     /// <summary>Puts a record, without a time to live, only if it has not changed since it was read.</summary>
     /// <param name="key">The key.</param>
@@ -68,7 +66,7 @@ public sealed partial class LoomMap<TKey, TValue>
     ) => writes.UpdateAsync(Layout.IdOf(key), update, cancellationToken);
 
     /// <summary>Deletes a record with its index entries and chunks. Returns whether it was there.</summary>
-    /// <exception cref="LoomException">Conflict or Overloaded, as for a put.</exception>
+    /// <exception cref="LoomException">OutdatedMap, Conflict or Overloaded, as for a put.</exception>
     public ValueTask<bool> DeleteAsync(TKey key, CancellationToken cancellationToken = default) =>
         writes.DeleteAsync(Layout.IdOf(key), cancellationToken);
 }

@@ -11,7 +11,8 @@ namespace Loom.Store;
 /// </summary>
 /// <remarks>
 /// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each is one transaction
-/// with all its index entries. Every process that writes a map must give it the same serializer and the same indexes.
+/// with all its index entries. Every process must give a map the same serializer. A write fails with OutdatedMap if
+/// this object lacks a stored index. So does a read or write of a record of a higher version.
 /// </remarks>
 /// <typeparam name="TKey">
 /// A string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them. A
@@ -57,24 +58,6 @@ public sealed partial class LoomMap<
     internal MapLayout<TKey, TValue> Layout => Source.Map;
 
     internal ILoomStore Store => writer.Store;
-
-    /// <summary>
-    /// Adds an index. Add all of them before the first write of this object, and 16 at most. If the map has records
-    /// already, call <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/> once.
-    /// </summary>
-    /// <param name="name">The name of the index in the store, without a slash.</param>
-    /// <param name="select">The indexed value. It must depend on the record alone. Null leaves the record out.</param>
-    /// <param name="unique">Refuse a write that gives two records the same value (UniqueViolation).</param>
-    /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
-    public LoomIndex<TBy, TKey, TValue> AddIndex<TBy>(string name, Func<TValue, TBy?> select, bool unique = false)
-    {
-        ArgumentNullException.ThrowIfNull(select);
-        KeyFormat format = new(typeof(TBy));
-        IndexLayout<TValue> index = Layout.AddIndex(name, unique, value =>
-            select(value) is { } by ? format.Write(by) : null
-        );
-        return new LoomIndex<TBy, TKey, TValue>(Source with { Index = index }, format, writer);
-    }
 
     /// <summary>
     /// The same map with the same indexes, whose writes stand under a fence. They throw

@@ -40,13 +40,17 @@ public abstract class LoomOrder<TBy, TKey, TValue>
 
     /// <summary>The records whose tuple begins with these whole parts: <c>WithFirst("ann")</c> for ("ann", 7).</summary>
     /// <exception cref="ArgumentException">A part has another type than the tuple has there.</exception>
-    public LoomQuery<TKey, TValue> WithFirst(params object[] parts) => Exactly(format.WriteFirst(parts));
+    public LoomQuery<TKey, TValue> WithFirst(params object?[] parts) => Exactly(format.WriteFirst(parts));
 
     /// <summary>The records whose string begins with a text. Of a tuple, the first part counts.</summary>
     /// <exception cref="InvalidOperationException">The order does not begin with a string.</exception>
     public LoomQuery<TKey, TValue> WithPrefix(string text) =>
         format.BeginsWithText
-            ? Query(KeyText.Prefix(Source.Prefix + format.WriteFirst([text])))
+            ? Query(
+                KeyText.Prefix(
+                    Source.Prefix + format.WriteFirst([text ?? throw new ArgumentNullException(nameof(text))])
+                )
+            )
             : throw new InvalidOperationException(
                 $"{typeof(TBy).Name} does not begin with a string, so it has no prefix. Use Between or WithFirst."
             );

@@ -10,7 +10,9 @@ namespace Loom.Store;
 /// </summary>
 /// <remarks>
 /// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call or the last page ends:
-/// begin again. <see cref="LoomErrorCode.UnreadableRecord"/> names a record of another type.
+/// begin again. <see cref="LoomErrorCode.UnreadableRecord"/> names a record of another type, and
+/// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the index
+/// needs <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>.
 /// </remarks>
 public sealed class LoomQuery<TKey, TValue>
 {

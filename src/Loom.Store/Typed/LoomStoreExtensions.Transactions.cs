@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Store.Transactions;
 using Loom.Store.Typed;
 using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
 
@@ -40,7 +41,7 @@ public static partial class LoomStoreExtensions
     ) => Update(builder, key, update, PlainValues.Of(type));
 
     /// <summary>Puts a record of a map with its index entries, with a lease or without (0).</summary>
-    /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>
+    /// <exception cref="LoomException">UniqueViolation. OutdatedMap. RequestTooLarge: the value needs chunks.</exception>
     public static TransactionBuilder Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         this TransactionBuilder builder,
         LoomMap<TKey, TValue> map,
@@ -51,10 +52,12 @@ public static partial class LoomStoreExtensions
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        byte[] bytes = map.Layout.Serializer.Write(value);
-        return map.Layout.IndexesForWrite().Count == 0
-            ? AddBlind(builder, map.Layout, key, RecordPlan.Blind(bytes, lease))
-            : AddSeen(builder, map.Layout, key, "A put on a map with indexes", seen => seen.Put(value, bytes, lease));
+        byte[] bytes = map.Layout.Write(value);
+        return IsBlind(builder, map.Layout)
+            ? AddBlind(builder, map.Layout, key, bytes, lease)
+            : AddSeen(builder, map.Layout, key, "A put on a map with indexes or a version", seen =>
+                seen.Put(value, bytes, lease)
+            );
     }
 
     /// <summary>Deletes a record of a map with its index entries and chunks.</summary>
@@ -66,16 +69,16 @@ public static partial class LoomStoreExtensions
         where TKey : notnull
     {
         ArgumentNullException.ThrowIfNull(map);
-        return map.Layout.IndexesForWrite().Count == 0
-            ? AddBlind(builder, map.Layout, key, RecordPlan.Blind(null, 0))
-            : AddSeen(builder, map.Layout, key, "A delete on a map with indexes", seen => seen.Delete());
+        return IsBlind(builder, map.Layout)
+            ? AddBlind(builder, map.Layout, key, null, 0)
+            : AddSeen(builder, map.Layout, key, "A delete on a map with indexes or a version", seen => seen.Delete());
     }
 
     /// <summary>
     /// Changes a record of a map as <see cref="LoomMap{TKey, TValue}.UpdateAsync"/> does. The function runs during this
     /// call.
     /// </summary>
-    /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>
+    /// <exception cref="LoomException">UniqueViolation. OutdatedMap. RequestTooLarge: the value needs chunks.</exception>
     public static TransactionBuilder Update<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         this TransactionBuilder builder,
         LoomMap<TKey, TValue> map,
@@ -95,9 +98,9 @@ public static partial class LoomStoreExtensions
     /// </summary>
     /// <remarks>
     /// Check <see cref="TransactionResult.Succeeded"/>. Outside of <c>CommitAsync</c> it is also false if this replica
-    /// is behind, or another record has just taken a unique value. Read again and repeat.
+    /// is behind, another record has just taken a unique value, or the map's definition has just changed. Read again and repeat.
     /// </remarks>
-    /// <exception cref="LoomException">UniqueViolation. RequestTooLarge: the value needs chunks.</exception>
+    /// <exception cref="LoomException">UniqueViolation. OutdatedMap. RequestTooLarge: the value needs chunks.</exception>
     public static TransactionBuilder PutIfUnchanged<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
         this TransactionBuilder builder,
         LoomMap<TKey, TValue> map,
@@ -110,13 +113,20 @@ public static partial class LoomStoreExtensions
         ArgumentNullException.ThrowIfNull(map);
         string id = map.Layout.IdOf(key);
         Checked(builder).When(Conditions.ModRevision(map.Layout.KeyOf(id)) == expected);
-        if (builder.Reads is not null || map.Layout.IndexesForWrite().Count == 0)
+        if (builder.Reads is not null || map.Layout.IsPlain)
         {
             return builder.Put(map, key, value);
         }
 
         SeenRecord<TKey, TValue> seen = new(map.Layout, new Reader(map.Store), id);
-        Transaction write = Whole(map.Layout, id, seen.Put(value, map.Layout.Serializer.Write(value), 0));
+        Transaction write = Whole(map.Layout, id, seen.Put(value, map.Layout.Write(value), 0));
+
+        // An earlier write of this transaction has stored the same definition, and the store takes one write of a key.
+        if (builder.Build().Compares.Any(condition => condition.Range == KeyRange.Single(map.Layout.DefinitionKey)))
+        {
+            write = write with { Success = [.. write.Success.Where(one => !map.Layout.Defines(one))] };
+        }
+
         foreach (Compare condition in write.Compares)
         {
             builder.When(condition);
@@ -137,12 +147,21 @@ public static partial class LoomStoreExtensions
         return builder.Add(PlainRecords.PlanUpdate(reader, key, update, serializer).Write.Success[0]);
     }
 
+    /// <summary>A transaction that can read protects this decision. In any other, a guard does.</summary>
+    private static bool IsBlind<TKey, TValue>(TransactionBuilder builder, MapLayout<TKey, TValue> map) =>
+        map.IsPlain && (Checked(builder).Reads is not { } reads || reads.Get(reads.Store, map.CheckedKey) is null);
+
     private static TransactionBuilder AddBlind<TKey, TValue>(
         TransactionBuilder builder,
         MapLayout<TKey, TValue> map,
         TKey key,
-        RecordPlan plan
-    ) => Checked(builder).Nested(Whole(map, map.IdOf(key), plan));
+        byte[]? value,
+        long lease
+    )
+    {
+        Transaction write = Whole(map, map.IdOf(key), RecordPlan.Blind(map.CheckedKey, value, lease));
+        return builder.Nested(builder.Reads is null ? MapGuard.Around(write) : write with { Compares = [] });
+    }
 
     private static TransactionBuilder AddSeen<TKey, TValue>(
         TransactionBuilder builder,

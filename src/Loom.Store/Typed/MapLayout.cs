@@ -5,6 +5,7 @@ namespace Loom.Store.Typed;
 /// <summary>
 /// Where a map keeps what, and how it reads it. An <em>id</em> is a key of the map as text (<see cref="KeyFormat"/>).
 /// <c>NAME/r/id</c> is a record, <c>NAME/i/INDEX/…</c> an entry of an index, and <c>NAME/c/id…</c> a chunk.
+/// No other map has a key directly under <c>NAME/</c>, so the definition lies there.
 /// </summary>
 internal sealed class MapLayout<TKey, TValue>
 {
@@ -14,6 +15,8 @@ internal sealed class MapLayout<TKey, TValue>
     private readonly Lock gate = new();
     private readonly List<IndexLayout<TValue>> indexes = [];
     private readonly Func<string, TKey> readKey;
+    private readonly ILoomSerializer<TValue> serializer;
+    private Func<int, ReadOnlyMemory<byte>, TValue>? upgrade;
     private volatile bool isWritten;
 
     public MapLayout(
@@ -37,7 +40,8 @@ internal sealed class MapLayout<TKey, TValue>
             );
         }
 
-        (Name, Keys, Serializer, RecordPrefix) = (name, keys, serializer, name + "/r/");
+        (Name, Keys, this.serializer, RecordPrefix) = (name, keys, serializer, name + "/r/");
+        (DefinitionKey, CheckedKey) = (KeyText.Bytes(name + "/.definition"), KeyText.Bytes(name + "/.checked"));
         (ChunkBytes, Timeout) = (options.ChunkBytes, options.Timeout);
         this.readKey = readKey;
     }
@@ -48,7 +52,18 @@ internal sealed class MapLayout<TKey, TValue>
 
     public KeyFormat Keys { get; }
 
-    public ILoomSerializer<TValue> Serializer { get; }
+    public byte[] DefinitionKey { get; }
+
+    /// <summary>This key exists while the definition has an index or a version, so that no write may be blind.</summary>
+    public byte[] CheckedKey { get; }
+
+    public int Version { get; private set; } = 1;
+
+    /// <summary>This process has no reason to read before it writes. From now on it cannot get one.</summary>
+    public bool IsPlain => IndexesForWrite().Count == 0 && Version == 1;
+
+    /// <summary>A blind write has failed, so the next ones read first. It only saves attempts.</summary>
+    public bool WasChecked { get; set; }
 
     public int ChunkBytes { get; }
 
@@ -68,17 +83,19 @@ internal sealed class MapLayout<TKey, TValue>
         return indexes;
     }
 
-    public IndexLayout<TValue> AddIndex(string name, bool isUnique, Func<TValue, string?> select)
+    public IndexLayout<TValue> AddIndex(
+        string name,
+        bool isUnique,
+        string type,
+        Func<TValue, IEnumerable<string>> select
+    )
     {
-        ArgumentException.ThrowIfNullOrEmpty(name);
+        string prefix = PrefixOfIndex(name);
         lock (gate)
         {
-            if (name.Contains('/', StringComparison.Ordinal) || indexes.Exists(index => index.Name == name))
+            if (indexes.Exists(index => index.Name == name))
             {
-                throw new ArgumentException(
-                    $"'{name}' cannot be the name of an index of the map '{Name}'. Use a new name without a slash.",
-                    nameof(name)
-                );
+                throw new ArgumentException($"The map '{Name}' has an index '{name}'. Use a new name.", nameof(name));
             }
 
             if (isWritten || indexes.Count == MaxIndexes)
@@ -88,10 +105,44 @@ internal sealed class MapLayout<TKey, TValue>
                 );
             }
 
-            indexes.Add(new IndexLayout<TValue>(name, $"{Name}/i/{name}/", isUnique, select));
+            indexes.Add(new IndexLayout<TValue>(name, prefix, isUnique, isUnique ? "unique " + type : type, select));
             return indexes[^1];
         }
     }
+
+    public void SetVersion(int version, Func<int, ReadOnlyMemory<byte>, TValue> upgrade)
+    {
+        lock (gate)
+        {
+            if (isWritten || Version != 1)
+            {
+                throw new InvalidOperationException(
+                    $"The version of the map '{Name}' cannot be set. Set it once, before the first write."
+                );
+            }
+
+            (Version, this.upgrade) = (version, upgrade);
+        }
+    }
+
+    public string PrefixOfIndex(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return name.Contains('/', StringComparison.Ordinal)
+            ? throw new ArgumentException(
+                $"'{name}' cannot be the name of an index of the map '{Name}'. Use a name without a slash.",
+                nameof(name)
+            )
+            : $"{Name}/i/{name}/";
+    }
+
+    public byte[] Write(TValue value) => RecordVersion.Add(Version, serializer.Write(value));
+
+    /// <summary>Whether an operation is one of those that store the definition.</summary>
+    public bool Defines(Operation operation) =>
+        operation is PutOperation put
+            ? put.Key.Span.SequenceEqual(DefinitionKey) || put.Key.Span.SequenceEqual(CheckedKey)
+            : operation is DeleteOperation delete && delete.Range == KeyRange.Single(CheckedKey);
 
     public string IdOf(TKey key) => Keys.Write(key);
 
@@ -162,7 +213,23 @@ internal sealed class MapLayout<TKey, TValue>
             bytes = whole;
         }
 
-        value = Serializer.Read(RecordPrefix + id, bytes);
+        (int version, bytes) = RecordVersion.Split(bytes);
+        value =
+            version == Version ? serializer.Read(RecordPrefix + id, bytes)
+            : version < Version ? Upgrade(RecordPrefix + id, version, bytes)
+            : throw TypedErrors.NewerRecord(RecordPrefix + id, version, Version);
         return true;
+    }
+
+    private TValue Upgrade(string key, int version, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return upgrade!(version, bytes) ?? throw new FormatException("The upgrade function returned null.");
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            throw TypedErrors.Unreadable(key, typeof(TValue), exception);
+        }
     }
 }

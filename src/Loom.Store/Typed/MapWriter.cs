@@ -5,6 +5,8 @@ namespace Loom.Store.Typed;
 /// <summary>The writes of a map that are a transaction of their own.</summary>
 internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Writer writer)
 {
+    private bool IsBlind => map.IsPlain && !map.WasChecked;
+
     public ValueTask<Revision> PutAsync(string id, TValue value, byte[] bytes, long lease, CancellationToken ct) =>
         map.NeedsChunks(bytes)
             ? writer.Order.SendAloneAsync(map.RecordPrefix + id, () => PutNowAsync(id, value, bytes, lease, ct), ct)
@@ -32,7 +34,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     public async ValueTask<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
     {
-        byte[] bytes = map.Serializer.Write(value);
+        byte[] bytes = map.Write(value);
         await writer.Order.WaitAsync(map.RecordPrefix + id, ct).ConfigureAwait(false);
         return (
             await ChangeAsync(id, seen => seen.Revision == expected.Number ? seen.Put(value, bytes, 0) : null, ct)
@@ -52,6 +54,20 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     public ValueTask<bool> DeleteAsync(string id, CancellationToken ct) =>
         writer.Order.SendAsync(map.RecordPrefix + id, () => DeleteNowAsync(id, ct), ct);
 
+    /// <summary>Changes the definition of the map. The decision is null if there is nothing to write.</summary>
+    public async ValueTask DefineAsync(Func<SeenDefinition<TKey, TValue>, Transaction?> decide, CancellationToken ct)
+    {
+        using Attempts attempts = new(writer.Store, map.Timeout, ct);
+        await attempts.RefreshAsync().ConfigureAwait(false);
+        while (
+            decide(new(map, new Reader(writer.Store))) is { } write
+            && !(await writer.TransactAsync(write, ct).ConfigureAwait(false)).Succeeded
+        )
+        {
+            await attempts.LoseAsync(KeyText.Of(map.DefinitionKey)).ConfigureAwait(false);
+        }
+    }
+
     private async ValueTask<Revision> PutNowAsync(
         string id,
         TValue value,
@@ -60,10 +76,17 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         CancellationToken ct
     )
     {
-        if (map.IndexesForWrite().Count == 0 && !map.NeedsChunks(bytes))
+        if (IsBlind && !map.NeedsChunks(bytes))
         {
-            Transaction put = RecordPlan.Blind(bytes, lease).Whole(map.KeyOf(id), map.ChunksOf(id));
-            return (await writer.TransactAsync(put, ct).ConfigureAwait(false)).Revision;
+            if (
+                await TryWriteAsync(id, RecordPlan.Blind(map.CheckedKey, bytes, lease), ct).ConfigureAwait(false) is
+                { } at
+            )
+            {
+                return at;
+            }
+
+            map.WasChecked = true;
         }
 
         return (await ChangeAsync(id, seen => seen.Put(value, bytes, lease), ct).ConfigureAwait(false))!.Value.At;
@@ -71,14 +94,24 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     private async ValueTask<bool> DeleteNowAsync(string id, CancellationToken ct)
     {
-        if (map.IndexesForWrite().Count > 0)
+        if (IsBlind)
         {
-            return (await ChangeAsync(id, seen => seen.Delete(), ct).ConfigureAwait(false))!.Value.Plan.Existed;
+            byte[] key = map.KeyOf(id);
+            Transaction delete = RecordPlan.Blind(map.CheckedKey, null, 0).Whole(key, map.ChunksOf(id));
+            delete = delete with { Compares = [.. delete.Compares, Exists(key)] };
+            if ((await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded)
+            {
+                return true;
+            }
+
+            // This replica has applied the attempt, and a definition is never deleted. Without one, the record was missing.
+            if (writer.Store.GetNow(map.DefinitionKey) is null)
+            {
+                return false;
+            }
         }
 
-        byte[] key = map.KeyOf(id);
-        Transaction delete = RecordPlan.Blind(null, 0).Whole(key, map.ChunksOf(id)) with { Compares = [Exists(key)] };
-        return (await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
+        return (await ChangeAsync(id, seen => seen.Delete(), ct).ConfigureAwait(false))!.Value.Plan.Existed;
     }
 
     /// <summary>Reads, decides and writes until no other writer comes first. Null: the decision was not to write.</summary>

@@ -18,6 +18,22 @@ internal readonly record struct Reader(ILoomStore Store, TransactionReads? Trans
 
     public RangeResult Range(RangeQuery query) => Run?.Range(Store, query) ?? Store.RangeNow(query);
 
+    public KeyValue? GetAt(ReadOnlyMemory<byte> key, long revision) =>
+        Range(new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(revision) }).Pairs is [{ } pair]
+            ? pair
+            : null;
+
+    /// <summary>Whether a key has this prefix at a revision (0: the newest).</summary>
+    public bool HasAny(string prefix, long revision = 0) =>
+        Range(
+            new RangeQuery(KeyText.Prefix(prefix))
+            {
+                Revision = new Revision(revision),
+                Limit = 1,
+                KeysOnly = true,
+            }
+        ).Pairs.Count > 0;
+
     /// <summary>A transaction waits for nothing: its commit finds a stale read out.</summary>
     public ValueTask<KeyValue?> GetAsync(ReadOnlyMemory<byte> key, ReadConsistency consistency, CancellationToken ct) =>
         Run is null ? Store.GetAsync(key, consistency, ct) : new(Get(key));

@@ -9,6 +9,9 @@ namespace Loom.Store.Typed;
 /// </summary>
 internal sealed class SeenRecord<TKey, TValue>
 {
+    /// <summary>A write may delete so many entries and put as many, beside the reads of a transaction.</summary>
+    private const int MaxEntries = 40;
+
     private readonly MapLayout<TKey, TValue> map;
     private readonly Reader reader;
     private readonly string id;
@@ -16,7 +19,7 @@ internal sealed class SeenRecord<TKey, TValue>
     private readonly KeyValue? pair;
     private readonly TValue? value;
     private readonly ExceptionDispatchInfo? unreadable;
-    private readonly string?[] entries;
+    private readonly string[][] entries;
 
     public SeenRecord(MapLayout<TKey, TValue> map, Reader reader, string id)
     {
@@ -30,11 +33,12 @@ internal sealed class SeenRecord<TKey, TValue>
         catch (LoomException exception) when (exception.Code == LoomErrorCode.UnreadableRecord)
         {
             // A put or delete must be able to replace it. Its entries are not known, and stay until a rebuild.
+            // A record of a higher version has another code, and stops every write.
             unreadable = ExceptionDispatchInfo.Capture(exception);
         }
 
         // Now, because the caller's function may change the value in place.
-        entries = [.. indexes.Select(index => IsReadable ? index.EntryOfStored(id, value!) : null)];
+        entries = [.. indexes.Select(index => IsReadable ? index.EntriesOfStored(id, value!) : [])];
     }
 
     /// <summary>The revision of the record; 0: it is missing.</summary>
@@ -57,47 +61,20 @@ internal sealed class SeenRecord<TKey, TValue>
     }
 
     /// <summary>Gives the record this value and lease.</summary>
-    /// <exception cref="LoomException">UniqueViolation, by what this replica has.</exception>
-    public RecordPlan Put(TValue next, byte[] bytes, long lease)
-    {
-        List<Compare> conditions = [Unchanged];
-        List<Operation> operations = [];
-        for (int i = 0; i < indexes.Count; i++)
-        {
-            string? entry = indexes[i].EntryOf(id, next);
-            if (entries[i] is { } old && old != entry)
-            {
-                Release(indexes[i], old, operations);
-            }
+    /// <exception cref="LoomException">UniqueViolation or OutdatedMap, by what this replica has.</exception>
+    public RecordPlan Put(TValue next, byte[] bytes, long lease) =>
+        Plan([.. indexes.Select(index => index.EntriesOf(id, next))], bytes, lease);
 
-            if (entry is not null)
-            {
-                Claim(indexes[i], entry, lease, conditions, operations);
-            }
-        }
+    public RecordPlan Delete() => Plan([.. indexes.Select(_ => Array.Empty<string>())], null, 0);
 
-        return new RecordPlan(new Transaction(conditions, operations, []), bytes, lease, Revision != 0);
-    }
-
-    public RecordPlan Delete()
-    {
-        List<Operation> operations = [];
-        for (int i = 0; i < indexes.Count; i++)
-        {
-            if (entries[i] is { } old)
-            {
-                Release(indexes[i], old, operations);
-            }
-        }
-
-        return new RecordPlan(new Transaction([Unchanged], operations, []), null, 0, Revision != 0);
-    }
+    /// <summary>A record with more entries could not be deleted in one transaction.</summary>
+    public void RequireFewEntries() => RequireFew(entries);
 
     /// <summary>Puts what the function returns and keeps the lease, or deletes the record if it returns null.</summary>
     public RecordPlan Update(Func<TValue?, TValue?> update, out TValue? next)
     {
         next = update(Value);
-        return next is null ? Delete() : Put(next, map.Serializer.Write(next), Lease);
+        return next is null ? Delete() : Put(next, map.Write(next), Lease);
     }
 
     /// <summary>Adds the put of an entry, unless it is there as it should be.</summary>
@@ -128,6 +105,36 @@ internal sealed class SeenRecord<TKey, TValue>
         }
     }
 
+    private void RequireFew(string[][] all)
+    {
+        if (all.Sum(some => some.Length) is > MaxEntries and var count)
+        {
+            throw TypedErrors.TooManyEntries(map.RecordPrefix + id, count, MaxEntries);
+        }
+    }
+
+    private RecordPlan Plan(string[][] next, byte[]? bytes, long lease)
+    {
+        RequireFew(next);
+        Transaction defined = new SeenDefinition<TKey, TValue>(map, reader).ForWrite();
+        List<Compare> conditions = [Unchanged, .. defined.Compares];
+        List<Operation> operations = [.. defined.Success];
+        for (int i = 0; i < indexes.Count; i++)
+        {
+            foreach (string old in entries[i].Except(next[i]))
+            {
+                Release(indexes[i], old, operations);
+            }
+
+            foreach (string entry in next[i])
+            {
+                Claim(indexes[i], entry, lease, conditions, operations);
+            }
+        }
+
+        return new RecordPlan(new Transaction(conditions, operations, []), bytes, lease, Revision != 0);
+    }
+
     /// <summary>Deletes an entry unless another record owns it. A transaction reads that, so its later reads know.</summary>
     private void Release(IndexLayout<TValue> index, string entry, List<Operation> operations)
     {
@@ -149,10 +156,9 @@ internal sealed class SeenRecord<TKey, TValue>
 /// <param name="Existed">The record is there if the conditions hold.</param>
 internal sealed record RecordPlan(Transaction Rest, byte[]? Value, long Lease, bool Existed)
 {
-    private static readonly Transaction Nothing = new([], [], []);
-
-    /// <summary>A write that needs no look at the old record, because the map has no index.</summary>
-    public static RecordPlan Blind(byte[]? value, long lease) => new(Nothing, value, lease, Existed: false);
+    /// <summary>A write that needs no look at the old record, if the map has neither an index nor a version.</summary>
+    public static RecordPlan Blind(byte[] checkedKey, byte[]? value, long lease) =>
+        new(new Transaction([Missing(checkedKey)], [], []), value, lease, Existed: false);
 
     /// <summary>The whole write, for a value without chunks. The old value may have had some.</summary>
     public Transaction Whole(byte[] key, Chunks chunks) =>

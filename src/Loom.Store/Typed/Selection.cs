@@ -15,7 +15,8 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
     public Revision At { get; init; }
 
     /// <summary>All keys that the query may read. A record may change while its entry of the index stays.</summary>
-    private KeyRange[] Scope => Index is null ? [Range] : [Range, KeyRange.Prefix(Map.RecordPrefix)];
+    private KeyRange[] Scope =>
+        Index is null ? [Range] : [Range, KeyRange.Prefix(Map.RecordPrefix), KeyRange.Single(Map.DefinitionKey)];
 
     /// <summary>Waits until this replica may respond, and returns the revision to read.</summary>
     public async ValueTask<Revision> PinAsync(CancellationToken ct)
@@ -27,7 +28,13 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
         RangeResult now = await Reader
             .RangeAsync(new RangeQuery(KeyRange.Single(Range.Start)) { CountOnly = true }, consistency, ct)
             .ConfigureAwait(false);
-        return At.Number > 0 ? At : now.Revision;
+        Revision at = At.Number > 0 ? At : now.Revision;
+        if (Index is not null)
+        {
+            IndexCheck.Require(Map, Index, Reader, at.Number, ct);
+        }
+
+        return at;
     }
 
     public IEnumerable<KeyValue> Pairs(Revision at, int expected) =>
@@ -40,20 +47,16 @@ internal sealed record Selection<TKey, TValue>(Reader Reader, MapLayout<TKey, TV
     public LoomRecord<TKey, TValue>? Read(KeyValue pair, Revision at, out int bytes)
     {
         string id = Index is null ? Map.IdOf(pair) : KeyText.Of(pair.Value);
-        KeyValue? record =
-            Index is null ? pair
-            : Reader.Range(new RangeQuery(KeyRange.Single(Map.KeyOf(id))) { Revision = at }).Pairs is [{ } found]
-                ? found
-            : null;
+        KeyValue? record = Index is null ? pair : Reader.GetAt(Map.KeyOf(id), at.Number);
         bytes = record is null ? 0 : Chunks.LengthOf(record.Value);
         if (record is null)
         {
             return null;
         }
 
-        // A process that does not know the index leaves its entries behind. They must not give wrong records.
+        // A write over an unreadable record leaves its entries behind. They must not give wrong records.
         TValue value = Map.ReadValue(Reader, id, record, at.Number);
-        return Index is null || Index.EntryOfStored(id, value) == KeyText.Of(pair.Key)
+        return Index is null || Index.EntriesOfStored(id, value).Contains(KeyText.Of(pair.Key))
             ? new LoomRecord<TKey, TValue>(Map.ReadKey(id), value, record.ModRevision)
             : null;
     }

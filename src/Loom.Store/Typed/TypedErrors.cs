@@ -12,6 +12,38 @@ internal static class TypedErrors
             $"The record {KeyText.Show(key)} needs a value of the unique index '{index}' that the record {KeyText.Show(owner)} has. Nothing was applied. Choose another value, or change that record first."
         );
 
+    public static LoomException OtherIndex(string map, StoredIndex stored, string? ownType) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            ownType is null
+                ? $"The map '{map}' has the index '{stored.Name}' ({stored.Type}), and this process lacks it. Nothing was applied. Add it with AddIndex before the first write, or remove it with DropIndexAsync."
+                : $"The index '{stored.Name}' of the map '{map}' is stored as ({stored.Type}), and this process has it as ({ownType}). Nothing was applied. Give the changed index a new name, or remove the stored one with DropIndexAsync."
+        );
+
+    public static LoomException NewerRecord(string key, int version, int own) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The record {KeyText.Show(key)} has version {version}, and the map of this process has version {own}. Nothing was applied. Use a process whose map has version {version} or higher (SetVersion)."
+        );
+
+    public static LoomException NotBuilt(string map, string index) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index}' of the map '{map}' does not agree with the records yet. When all writers have the index, call its RebuildAsync and wait for the end."
+        );
+
+    public static LoomException Dropped(string map, string index) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index}' of the map '{map}' was dropped during this rebuild. If you still need it, call RebuildAsync again."
+        );
+
+    public static LoomException TooManyEntries(string key, int entries, int most) =>
+        new(
+            LoomErrorCode.TooManyOperations,
+            $"The record {KeyText.Show(key)} has {entries} values in its indexes, and at most {most} are accepted. Nothing was applied. Shorten its lists, or keep their items in a map of their own."
+        );
+
     public static LoomException Conflict(string key, int attempts) =>
         new(
             LoomErrorCode.Conflict,

@@ -43,7 +43,11 @@ internal sealed class TypedWatch<TKey, TValue>(Func<KeyValue, TKey> readKey, Fun
                 : null;
         }
         catch (LoomException exception)
-            when (exception.Code is LoomErrorCode.Compacted or LoomErrorCode.UnreadableRecord)
+            when (exception.Code
+                    is LoomErrorCode.Compacted
+                        or LoomErrorCode.UnreadableRecord
+                        or LoomErrorCode.OutdatedMap
+            )
         {
             // The put that mends an unreadable record must not end the watch.
             return null;

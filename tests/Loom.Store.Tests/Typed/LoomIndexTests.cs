@@ -155,21 +155,25 @@ internal sealed class LoomIndexTests
         await using LoomStore store = ImmediateNode.OpenStore();
         Users users = new(store);
         LoomMap<int, User> older = new(store, "users");
+        await older.PutAsync(1, new User("a", 1));
         await users.Map.PutAsync(1, new User("a", 1));
         await users.Map.PutAsync(2, new User("b", 1));
         await older.PutAsync(1, new User("c", 1));
         await older.DeleteAsync(2);
         await older.PutAsync(3, new User("a", 1));
-        Assert.That(await users.ByEmail.All().KeysAsync(), Is.Empty, "stale entries give no wrong records");
 
         Assert.That(await users.ByEmail.RebuildAsync(), Is.EqualTo(4));
         Assert.That(await users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 3, 1 }));
         Assert.That(await users.ByEmail.RebuildAsync(), Is.Zero);
 
+        await older.DropIndexAsync("email");
+        await users.Map.PutAsync(3, new User("a", 1));
         await older.PutAsync(4, new User("a", 1));
         Assert.That(async () => await users.ByEmail.RebuildAsync(), Refused(LoomErrorCode.UniqueViolation));
         await users.Map.DeleteAsync(4);
-        Assert.That(await users.ByEmail.EqualTo("a").KeysAsync(), Is.EqualTo(new[] { 3 }), "the entry of 3 stays");
+        Assert.That(store.RawKeys("users/i/email/a"), Has.Length.EqualTo(1), "the entry of 3 stays");
+        await users.ByEmail.RebuildAsync();
+        Assert.That(await users.ByEmail.EqualTo("a").KeysAsync(), Is.EqualTo(new[] { 3 }));
     }
 
     [Test]
@@ -177,10 +181,11 @@ internal sealed class LoomIndexTests
     {
         await using LoomStore store = ImmediateNode.OpenStore();
         Users users = new(store);
-        await new LoomMap<int, string>(store, "users").PutAsync(1, "no user");
+        await users.Map.PutAsync(1, new User("a", 9));
+        await store.PutAsync("users/r/00000000000000000001", "no user");
         Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
         await users.Map.PutAsync(1, new User("a", 1));
-        Assert.That(await users.ByAge.EqualTo(1).KeysAsync(), Is.EqualTo(new[] { 1 }));
+        Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }), "a stale entry gives no record");
     }
 
     private static async Task WriteAtRandomAsync(ILoomReplica store, int seed)

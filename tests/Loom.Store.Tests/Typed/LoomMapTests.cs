@@ -214,11 +214,17 @@ internal sealed class LoomMapTests
         ILoomReplica ann = store.As(LoomIdentity.OfUser("ann"));
         LoomMap<int, string> map = new(ann, "m", SmallChunks);
         LoomIndex<int, int, string> byLength = map.AddIndex("length", text => text.Length, unique: true);
+        map.SetVersion(2, (_, _) => "");
 
         await map.PutAsync(1, new string('x', 600), TimeSpan.FromDays(1));
         await ann.CommitAsync(t => t.Put(map, 2, "b"));
 
         Assert.That(await byLength.All().KeysAsync(), Is.EqualTo(new[] { 2, 1 }));
+        Assert.That((await byLength.RebuildAsync(), await map.DropIndexAsync("length")), Is.EqualTo((0, true)));
+        Assert.That(
+            async () => await ann.TransactAsync(t => t.Delete(new LoomMap<int, string>(ann, "m"), 2)),
+            Refused(LoomErrorCode.OutdatedMap)
+        );
         Assert.That(() => ann.Get<int>("secret"), Refused(LoomErrorCode.PermissionDenied));
     }
 

@@ -85,6 +85,16 @@ internal sealed partial class RecordsSampleTests
         LoomMap<(string Shop, int Shelf), Item> packed = new(store, "shelves", LoomSerializer.MessagePack<Item>());
         // end
 
+        await new LoomMap<string, Item>(store, "pantry").PutAsync("eggs", new Item("eggs", 2), ct);
+
+        // sample: version
+        LoomMap<string, Item> pantry = new(store, "pantry");
+        pantry.SetVersion(2, (version, bytes) => FromDozens(LoomSerializer.Json<Item>().Deserialize(bytes)));
+
+        static Item FromDozens(Item old) => old with { Count = 12 * old.Count }; // version 1 counted dozens
+        // end
+
+        Assert.That(pantry.Get("eggs")!.Count, Is.EqualTo(24));
         Assert.That((apple!.Count, store.Get<Item>("stock/apple")!.Count, visits), Is.EqualTo((10, 7, 1)));
         Assert.That(await shipping.GetAsync($"order-{next}", ct), Is.Not.Null);
         Assert.That((billed!.Key, second.Records[0].Key), Is.EqualTo((id, next)));

@@ -42,11 +42,13 @@ internal static class Shop
         return keys;
     }
 
+    /// <summary>All keys but those of the definitions of maps, which outlive the records.</summary>
     public static string[] RawKeys(this ILoomReplica store, string prefix = "") =>
         [
             .. store
                 .Range(new RangeQuery(KeyRange.Prefix(prefix)))
-                .Pairs.Select(p => Encoding.UTF8.GetString(p.Key.Span)),
+                .Pairs.Select(p => Encoding.UTF8.GetString(p.Key.Span))
+                .Where(key => key.Split('/')[^1] is not (".definition" or ".checked")),
         ];
 
     /// <summary>Moves cluster time, and ends the leases that are due then.</summary>

@@ -170,6 +170,8 @@ internal static class EtcdError
             or LoomErrorCode.UniqueViolation
             or LoomErrorCode.Conflict
             or LoomErrorCode.UnreadableRecord
+            or LoomErrorCode.OutdatedMap
+            or LoomErrorCode.IndexNotBuilt
             or LoomErrorCode.InvalidConfiguration => (StatusCode.Unknown, ""),
 
             // Of a newer version.
