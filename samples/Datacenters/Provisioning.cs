@@ -2,53 +2,42 @@ using Loom.Store;
 
 namespace Loom.Samples;
 
-/// <summary>The state of a service that builds clusters. Every datacenter has all of it: records and queues.</summary>
-internal sealed class Provisioning(ILoomStore store)
+/// <summary>The state of a service that builds clusters. Every datacenter has all of it: records and jobs.</summary>
+internal sealed class Provisioning(ILoomStore store, LoomJobs jobs)
 {
-    /// <summary>A request is one transaction, which takes 128 operations.</summary>
-    private const int MostNodes = 50;
+    public static readonly string[] Steps = ["create", "bootstrap", "install", "start"];
 
     public LoomMap<string, Cluster> Clusters { get; } = new(store, "clusters");
 
-    public LoomMap<(string Cluster, int Node, int Step), NodeTask> Tasks { get; } = new(store, "tasks");
+    public LoomMap<string, NodeTask> Tasks { get; } = new(store, "tasks");
 
-    public LoomJobs Nodes { get; } = new(store, "nodes");
-
-    public LoomJobs Expiries { get; } = new(store, "expiries");
-
-    /// <summary>Writes a cluster and its jobs together, if the name is new. So a user can repeat the request anywhere.</summary>
+    /// <summary>Writes a cluster and its steps together, if the name is new. So a user can repeat the request anywhere.</summary>
     public async Task<IResult> CreateAsync(string name, ClusterRequest request, CancellationToken ct)
     {
-        if (request.Nodes is < 1 or > MostNodes || request.Lifetime?.TotalDays is < 0 or > 365)
+        if (request.Nodes is < 1 or > 500 || request.Lifetime?.TotalDays is < 0 or > 365)
         {
-            return Results.BadRequest($"A cluster has 1 to {MostNodes} nodes, and a lifetime of at most 365 days.");
+            return Results.BadRequest("A cluster has 1 to 500 nodes, and a lifetime of at most 365 days.");
+        }
+
+        // The nodes are built side by side, each step by step. The cluster is ready after the last step of all.
+        JobGraph graph = new();
+        string[] Build(int node) =>
+            Steps.Aggregate((string[])[], (before, step) =>
+                [graph.Add($"{node}-{step}", new NodeStep(new(name, node), step), before)]
+            );
+        graph.Add("ready", new SetState(name, "ready"), after: Enumerable.Range(1, request.Nodes).SelectMany(Build));
+        graph.OnFailure(new SetState(name, "failed"));
+        if (request.Lifetime is { } lifetime)
+        {
+            graph.Add("expire", new SetState(name, "expired"), after: ["ready"], new() { Delay = lifetime });
         }
 
         TransactionResult result = await store.CommitAsync(
-            t =>
-            {
-                t.PutIfUnchanged(Clusters, name, new Cluster(request), expected: default);
-                for (int number = 1; number <= request.Nodes; number++)
-                {
-                    Nodes.Enqueue(t, new Node(name, number));
-                }
-            },
+            t => jobs.Enqueue(t.PutIfUnchanged(Clusters, name, new Cluster(request), expected: default), graph),
             ct
         );
         return result.Succeeded || Clusters.Get(name)?.Request == request
             ? Results.Accepted()
             : Results.Conflict("Another cluster has this name. Nothing was changed.");
-    }
-
-    /// <summary>Counts a node as ready. With the last node, the lifetime of the cluster begins.</summary>
-    public async Task AddReadyNodeAsync(TransactionBuilder t, string name)
-    {
-        Cluster old = (await t.GetAsync(Clusters, name))!;
-        Cluster cluster = old with { ReadyNodes = old.ReadyNodes + 1 };
-        t.Put(Clusters, name, cluster);
-        if (cluster is { IsReady: true, Request.Lifetime: { } lifetime })
-        {
-            Expiries.Enqueue(t, name, new JobOptions { Delay = lifetime });
-        }
     }
 }

@@ -54,8 +54,13 @@ internal sealed partial class ChildProcess : IDisposable
     }
 
     /// <summary>This bench itself in another role.</summary>
-    public static ChildProcess StartSelf(IEnumerable<string> arguments, string logFile)
+    public static ChildProcess StartSelf(IEnumerable<string> arguments, string logFile, string? build = null)
     {
+        if (build is not null)
+        {
+            return Start("dotnet", [build, .. arguments], logFile, talk: true);
+        }
+
         string self = Environment.ProcessPath ?? "dotnet";
         return Path.GetFileNameWithoutExtension(self) == "dotnet"
             ? Start(self, [Path.Combine(AppContext.BaseDirectory, "Loom.Bench.dll"), .. arguments], logFile, talk: true)

@@ -12,6 +12,9 @@ internal abstract class ConsolePeer(string root) : IPeer
     private readonly ChildProcess?[] nodes = new ChildProcess?[3];
     private int[] ports = [];
 
+    /// <summary>The Loom.Bench.dll of another build, which runs the nodes. Null: this one.</summary>
+    public string? Build { get; init; }
+
     public abstract string Name { get; }
 
     public abstract string Meaning { get; }
@@ -46,7 +49,8 @@ internal abstract class ConsolePeer(string root) : IPeer
         nodes[index]?.Dispose();
         ChildProcess node = ChildProcess.StartSelf(
             NodeArguments(index, ports, directory),
-            Path.Combine(root, $"n{index + 1}.log")
+            Path.Combine(root, $"n{index + 1}.log"),
+            Build
         );
         nodes[index] = node;
         string? line = await node.Output.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));

@@ -8,10 +8,15 @@ internal static class JobsCommand
 {
     private static readonly Option<string[]> Parts = new Option<string[]>("--parts")
     {
-        Description = "Jobs per second of Loom and of Hangfire, and the takeover",
-        DefaultValueFactory = _ => ["loom", "hangfire", "takeover"],
+        Description = "Jobs per second of Loom and of Hangfire, the takeover, and three runs at scale",
+        DefaultValueFactory = _ => ["loom", "hangfire", "takeover", "delayed", "schedules", "graphs"],
         AllowMultipleArgumentsPerToken = true,
-    }.AcceptOnlyFromAmong("loom", "hangfire", "takeover");
+    }.AcceptOnlyFromAmong("loom", "hangfire", "takeover", "delayed", "schedules", "graphs");
+
+    private static readonly Option<string?> Before = new("--before")
+    {
+        Description = "The Loom.Bench.dll of an earlier build. Its jobs per second are measured in the same rounds",
+    };
 
     private static readonly Option<int> Rounds = Count("--rounds", 3, "Interleaved rounds");
     private static readonly Option<int> Backlog = Count("--backlog", 256, "The most jobs that wait or run");
@@ -53,6 +58,7 @@ internal static class JobsCommand
             LoomWorkers,
             HangfireWorkers,
             Held,
+            Before,
             output,
             root,
         };
@@ -69,6 +75,7 @@ internal static class JobsCommand
                             Program.Numbers(parsed.GetValue(LoomWorkers)!),
                             Program.Numbers(parsed.GetValue(HangfireWorkers)!),
                             parsed.GetValue(Held),
+                            parsed.GetValue(Before),
                             directory,
                             Program.Output(parsed.GetValue(output)!, "jobs"),
                             commandLine

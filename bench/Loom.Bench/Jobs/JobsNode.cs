@@ -16,6 +16,7 @@ internal sealed class JobsNode(ILoomReplica store)
     public const string Failed = "failed: ";
 
     private readonly TakeoverJobs takeover = new(store);
+    private readonly GraphJobs graphs = new(store);
     private MemberLoad? load;
 
     private MemberLoad Load => load ?? throw new InvalidOperationException("No load was started.");
@@ -80,6 +81,14 @@ internal sealed class JobsNode(ILoomReplica store)
                 return takeover.Finished();
             case ["audit", var count]:
                 return await takeover.AuditAsync(Number(count));
+            case ["enqueue-graphs"]:
+                await graphs.EnqueueAsync();
+                return true;
+            case ["run-graphs"]:
+                graphs.StartWorker();
+                return true;
+            case ["audit-graphs"]:
+                return graphs.Audit();
             default:
                 throw new InvalidOperationException($"The command '{line}' is unknown.");
         }

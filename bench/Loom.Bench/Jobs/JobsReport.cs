@@ -9,7 +9,12 @@ namespace Loom.Bench.Jobs;
 /// <summary>The text of bench/results/jobs.md.</summary>
 internal static class JobsReport
 {
-    public static string Text(JobsRun.Options options, List<JobCell> cells, List<Takeover> takeovers)
+    public static string Text(
+        JobsRun.Options options,
+        List<JobCell> cells,
+        List<Takeover> takeovers,
+        List<string> atScale
+    )
     {
         string[] lines =
         [
@@ -18,6 +23,7 @@ internal static class JobsReport
             Invariant($"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}."),
             .. cells.Count > 0 ? Rates(options, cells) : [],
             .. takeovers.Count > 0 ? Takeovers(options, takeovers) : [],
+            .. atScale.Count > 0 ? ["", "## At scale", "", .. atScale.Select(line => $"- {line}")] : (string[])[],
         ];
         return string.Join('\n', lines) + "\n";
     }
@@ -37,7 +43,7 @@ internal static class JobsReport
             ),
             "",
             $"- Loom: three embedded members in three processes, with default options. A write is flushed on two of them. A worker runs {new JobWorkerOptions().Concurrency} jobs at once by default.",
-            "  A job needs three log entries. A claim that another member won costs one more.",
+            "  A job needs three writes. The claims of one worker share log entries, and so do its completions.",
             $"- Hangfire {VersionOf<BackgroundJobServer>()} with Hangfire.PostgreSql {VersionOf<PostgreSqlStorage>()}, in one process. PostgreSQL 15 has two standbys. A write is flushed on the primary and one standby.",
             "  Statements are prepared, the pool has 250 connections, and an idle worker polls every 50 ms.",
             "",

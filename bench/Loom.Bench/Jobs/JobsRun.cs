@@ -17,22 +17,43 @@ internal static class JobsRun
             }
         }
 
-        string text = JobsReport.Text(options, cells, takeovers);
+        string text = JobsReport.Text(options, cells, takeovers, await AtScaleAsync(options, token));
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(options.Output))!);
         await File.WriteAllTextAsync(options.Output + ".md", text, token);
         Console.WriteLine(text);
         return takeovers.All(takeover => takeover is { Last: not null, Audit.IsClean: true }) ? 0 : 1;
     }
 
+    private static async Task<List<string>> AtScaleAsync(Options options, CancellationToken token)
+    {
+        List<string> lines = [];
+        string Root() => Path.Combine(options.Root, $"scale-{lines.Count}");
+        foreach (int concurrency in options.Parts.Contains("schedules") ? (int[])[16, 64] : [])
+        {
+            lines.Add(await JobsAtScale.SchedulesAsync(Root(), concurrency, token));
+        }
+
+        lines.AddRange(options.Parts.Contains("graphs") ? [await JobsAtScale.GraphsAsync(Root(), token)] : []);
+        lines.AddRange(options.Parts.Contains("delayed") ? [await JobsAtScale.DelayedAsync(Root(), token)] : []);
+        return lines;
+    }
+
     private static async Task<List<JobCell>> RatesAsync(Options options, CancellationToken token)
     {
         await using JobsPeer loom = new(Path.Combine(options.Root, "loom"));
+        await using JobsPeer before = new(Path.Combine(options.Root, "before")) { Build = options.Before };
         await using HangfirePeer hangfire = new(Path.Combine(options.Root, "postgres"));
         List<JobCell> cells = [];
         if (options.Parts.Contains("loom"))
         {
             await loom.StartAsync(token);
             cells.AddRange(options.LoomWorkers.SelectMany(workers => CellsOf(loom, workers, token)));
+        }
+
+        if (options.Before is not null)
+        {
+            await before.StartAsync(token);
+            cells.AddRange(options.LoomWorkers.SelectMany(workers => CellsOf(before, workers, token)));
         }
 
         if (options.Parts.Contains("hangfire"))
@@ -42,7 +63,7 @@ internal static class JobsRun
         }
 
         // The last cell of Loom runs jobs in all members, so each process compiles that code.
-        foreach (JobCell cell in cells.GroupBy(cell => cell.IsLoom, (_, ofStore) => ofStore.Last()))
+        foreach (JobCell cell in cells.GroupBy(cell => cell.Name.Split(',')[0], (_, ofStore) => ofStore.Last()))
         {
             await cell.MeasureAsync(new JobLoad(cell.Workers, options.Backlog, options.WarmUp, TimeSpan.Zero));
         }
@@ -64,9 +85,13 @@ internal static class JobsRun
 
     private static JobCell[] CellsOf(JobsPeer loom, int workers, CancellationToken token) =>
         [
-            new("Loom, in one member (the leader)", true, workers, load => loom.MeasureAsync(load, false, token)),
-            new("Loom, in all three members", true, workers, load => loom.MeasureAsync(load, true, token)),
+            new($"{NameOf(loom)}, in one member (the leader)", true, workers, load =>
+                loom.MeasureAsync(load, false, token)
+            ),
+            new($"{NameOf(loom)}, in all three members", true, workers, load => loom.MeasureAsync(load, true, token)),
         ];
+
+    private static string NameOf(JobsPeer loom) => loom.Build is null ? "Loom" : "Loom before";
 
     /// <summary>Long polling sends a NOTIFY with each enqueue, which can cost throughput. So both ways are tried.</summary>
     private static JobCell[] CellsOf(HangfirePeer hangfire, int workers, CancellationToken token) =>
@@ -85,6 +110,7 @@ internal static class JobsRun
         int[] LoomWorkers,
         int[] HangfireWorkers,
         int Held,
+        string? Before,
         string Root,
         string Output,
         string CommandLine

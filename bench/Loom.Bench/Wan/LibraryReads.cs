@@ -29,6 +29,20 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         PeerRelays? relays = null
     )
     {
+        LibraryReads cluster = new(await OpenStoresAsync(root, links, leases, token, relays), links);
+        await cluster.LoadAsync(token);
+        return cluster;
+    }
+
+    /// <summary>Three empty members in this process.</summary>
+    public static async Task<LoomStore[]> OpenStoresAsync(
+        string root,
+        Links links,
+        bool leases,
+        CancellationToken token,
+        PeerRelays? relays = null
+    )
+    {
         int[] ports = Ports.Free(3);
         for (int i = 0; i < ports.Length; i++)
         {
@@ -47,7 +61,7 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
                     )
             ),
         ];
-        LoomStore[] stores = await Task.WhenAll(
+        return await Task.WhenAll(
             members.Select(
                 (member, i) =>
                     LoomStore
@@ -73,9 +87,6 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
                         .AsTask()
             )
         );
-        LibraryReads cluster = new(stores, links);
-        await cluster.LoadAsync(token);
-        return cluster;
     }
 
     /// <summary>Each member reads for a while. So it holds a lease where there are leases, and the code is compiled.</summary>

@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using Loom.Bench.Wan;
+using Loom.Store;
+using static System.FormattableString;
+
+namespace Loom.Bench.Jobs;
+
+/// <summary>A million delayed jobs, a thousand schedules that are due together, and graphs while a datacenter dies.</summary>
+internal static class JobsAtScale
+{
+    private const int Delayed = 1_000_000;
+    private const int Schedules = 1000;
+
+    public static async Task<string> DelayedAsync(string root, CancellationToken token)
+    {
+        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root }, token);
+        LoomJobs jobs = new(store, "q");
+        long empty = GC.GetTotalMemory(forceFullCollection: true);
+        Stopwatch watch = Stopwatch.StartNew();
+        foreach (int[] some in Enumerable.Range(0, Delayed).Chunk(2000))
+        {
+            await jobs.EnqueueManyAsync(some, i => new() { Delay = TimeSpan.FromSeconds(3600 + i) }, token);
+        }
+
+        TimeSpan enqueued = watch.Elapsed;
+        await jobs.EnqueueAsync(default, token);
+        long before = GC.GetTotalMemory(forceFullCollection: true);
+        watch.Restart();
+        await using JobWorker worker = jobs.OpenWorker();
+        await using JobClaim first = await worker.ClaimAsync(token);
+        TimeSpan claimed = watch.Elapsed;
+        await Task.Delay(TimeSpan.FromSeconds(2), token);
+        double own = (GC.GetTotalMemory(forceFullCollection: true) - before) / 1048576.0;
+        return Invariant(
+            $"{Delayed:N0} delayed jobs on one member: enqueued in {enqueued.TotalSeconds:0.0} s, with {(before - empty) >> 20} MiB of heap in the store. A new worker adds {own:0.0} MiB, and claims its first due job after {claimed.TotalMilliseconds:0} ms."
+        );
+    }
+
+    /// <summary>One worker in each datacenter. The first of two times compiles the code.</summary>
+    public static async Task<string> SchedulesAsync(string root, int concurrency, CancellationToken token)
+    {
+        LoomStore[] stores = await LibraryReads.OpenStoresAsync(root, new Links([30, 30, 30]), leases: false, token);
+        using CancellationTokenSource stop = new();
+        List<(DateTimeOffset Due, TimeSpan Late)> begun = [];
+        Task[] workers =
+        [
+            .. stores.Select(store =>
+                new LoomJobs(store, "q").RunAsync(Note, new() { Concurrency = concurrency }, stop.Token)
+            ),
+        ];
+        LoomJobs jobs = new(stores[0], "q");
+        int second = (DateTime.UtcNow.Second + 8) % 60;
+        string cron = Invariant($"{second},{(second + 12) % 60} * * * * *");
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, Schedules)
+                .Select(i => jobs.ScheduleAsync(Invariant($"s{i}"), cron, cancellationToken: token).AsTask())
+        );
+        await JobLoad.UntilAsync(
+            "the jobs of the schedules",
+            () => Task.FromResult(begun.Count >= 2 * Schedules),
+            token
+        );
+        await stop.CancelAsync();
+        await Task.WhenAll(workers);
+        await Task.WhenAll(stores.Select(store => store.DisposeAsync().AsTask()));
+        IEnumerable<string> times = begun
+            .GroupBy(job => job.Due)
+            .Select(time => Invariant($"{time.Max(job => job.Late).TotalSeconds:0.00} s for {time.Count():N0}"));
+        return Invariant(
+            $"{Schedules:N0} schedules that are due together, 30 ms between datacenters, three workers of {concurrency}: the last job began after {string.Join(", and then ", times)}."
+        );
+
+        Task Note(JobClaim job, CancellationToken _)
+        {
+            lock (begun)
+            {
+                begun.Add((job.Info.CreatedAt, DateTimeOffset.UtcNow - job.Info.CreatedAt));
+            }
+
+            return Task.CompletedTask;
+        }
+    }
+
+    /// <summary>The leader gets kill -9 when a third of the steps is done.</summary>
+    public static async Task<string> GraphsAsync(string root, CancellationToken token)
+    {
+        await using JobsPeer peer = new(root);
+        await peer.StartAsync(token);
+        int victim = await peer.LeaderAsync(token);
+        int other = (victim + 1) % 3;
+        await peer.CallAsync<bool>(other, "enqueue-graphs", token);
+        Stopwatch watch = Stopwatch.StartNew();
+        await peer.CallAllAsync<bool>([0, 1, 2], "run-graphs", token);
+        GraphAudit audit = new(0, 0, 0, 0);
+        async Task<GraphAudit> AuditAsync() => audit = await peer.CallAsync<GraphAudit>(other, "audit-graphs", token);
+        await JobLoad.UntilAsync(
+            "a third of the steps",
+            async () => (await AuditAsync()).Steps > GraphJobs.Steps / 3,
+            token
+        );
+        peer.Node(victim).Kill();
+        long atKill = audit.Steps;
+        await JobLoad.UntilAsync(
+            "the end of all graphs",
+            async () => (await AuditAsync()).Graphs == GraphJobs.Graphs,
+            token
+        );
+        return audit is { Steps: GraphJobs.Steps, Twice: 0 }
+            ? Invariant(
+                $"{audit.Graphs:N0} graphs of seven steps, with kill -9 of the leader after {atKill:N0} steps: all done after {watch.Elapsed.TotalSeconds:0.0} s. {audit.Steps:N0} steps were completed, {audit.Twice} twice, and {audit.Takeovers} after a takeover."
+            )
+            : throw new InvalidOperationException($"The audit of the graphs has failed: {audit}");
+    }
+}
