@@ -2,28 +2,62 @@ using DotNext.Threading;
 
 namespace Loom.Store.Jobs;
 
-/// <summary>The jobs that one runner is claiming or running. A job that must run alone gets no other beside it (J4).</summary>
+/// <summary>
+/// The jobs that one runner is claiming, running or ending. A job that must run alone gets no other beside it (J4).
+/// A job whose handler has returned leaves its place while its completion is under way, and as many may be.
+/// </summary>
 /// <param name="changed">Advances when a full runner has space again, and when the last job has left.</param>
-/// <param name="capacity">The most jobs at a time.</param>
+/// <param name="capacity">The most handlers at a time.</param>
 internal sealed class WorkerLoad(AsyncStateTracker changed, int capacity)
 {
-    // Callers enter one at a time, under the worker's turn. They leave from any thread.
-    private int used;
+    private readonly Lock gate = new();
+    private int running;
+    private int ending;
 
-    public bool IsIdle => Volatile.Read(ref used) == 0;
-
-    public int Free => capacity - Volatile.Read(ref used);
-
-    public void Enter(bool isAlone) => Interlocked.Add(ref used, Weight(isAlone));
-
-    public void Leave(bool wasAlone)
+    public bool IsIdle
     {
-        int left = Interlocked.Add(ref used, -Weight(wasAlone));
-        if (left == 0 || left == capacity - 1)
+        get
+        {
+            lock (gate)
+            {
+                return running + ending == 0;
+            }
+        }
+    }
+
+    public int Free
+    {
+        get
+        {
+            lock (gate)
+            {
+                return capacity - running - Math.Max(0, ending - capacity);
+            }
+        }
+    }
+
+    public void Enter(bool isAlone) => Add(isAlone ? capacity : 1, 0);
+
+    public void Leave(bool wasAlone) => Add(wasAlone ? -capacity : -1, 0);
+
+    /// <summary>For a job that is not alone. <see cref="LeaveEnded"/> follows, in place of <see cref="Leave"/>.</summary>
+    public void BeginEnding() => Add(-1, 1);
+
+    public void LeaveEnded() => Add(0, -1);
+
+    private void Add(int toRunning, int toEnding)
+    {
+        bool wakes;
+        lock (gate)
+        {
+            bool wasFull = Free <= 0;
+            (running, ending) = (running + toRunning, ending + toEnding);
+            wakes = IsIdle || (wasFull && Free > 0);
+        }
+
+        if (wakes)
         {
             changed.TryAdvance();
         }
     }
-
-    private int Weight(bool isAlone) => isAlone ? capacity : 1;
 }

@@ -124,7 +124,7 @@ internal sealed class JobFaultTests
                 async () =>
                 {
                     await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
-                    bool isEmpty = store.Range(new(KeyRange.Prefix("loom/jobs/q/live/"))).Pairs.Count == 0;
+                    bool isEmpty = await jobs.GetStatusAsync() is { Waiting: 0, Running: 0 };
                     List<JobInfo> dead = await jobs.AllAsync(JobState.Dead);
                     foreach (JobInfo job in dead)
                     {

@@ -40,7 +40,7 @@ internal sealed class JobSampleTests
         builder.Configuration["Loom:DataDirectory"] = "unused";
         // sample: host
         LoomBuilder loom = builder.Services.AddLoom(builder.Configuration.GetSection("Loom"));
-        loom.AddJobWorker<Exporter>("exports");
+        loom.AddJobHandler<Exporter>("exports");
         // end
         // sample: schedule
         loom.AddJobSchedule("exports", "nightly", "30 2 * * *", new Export("all", Pages: 1));
@@ -59,6 +59,39 @@ internal sealed class JobSampleTests
             Is.EqualTo((string[])["pages/request-7/2", "pages/request-7/3"])
         );
         Assert.That((store.Get<int>("exported/ann"), store.Get<int>("exported/all")), Is.EqualTo((1, 1)));
+    }
+
+    [Test]
+    public async Task A_host_runs_the_steps_of_a_graph_and_a_schedule_by_the_clock_of_a_test()
+    {
+        await using LoomTestStore test = new();
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddLoom().AddJobHandler<Builder>().Services.UseLoomTestStore(test);
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        LoomJobs jobs = host.Services.GetRequiredService<LoomJobs>();
+
+        // sample: graph
+        JobGraph graph = new();
+        graph.Add("network", new CreateNetwork("c7"));
+        graph.Add("vm1", new CreateVm("small"), after: ["network"]);
+        graph.Add("vm2", new CreateVm("large"), after: ["network"]);
+        graph.OnFailure(new DeleteCluster("c7"));
+
+        await jobs.EnqueueAsync(graph, new JobOptions { Key = "c7" });
+        JobDetails? ended = await jobs.WaitAsync("c7"); // done, dead or cancelled
+        // end
+
+        Assert.That(ended!.Info.State, Is.EqualTo(JobState.Done));
+        Assert.That((await jobs.GetAsync("c7/:vm2"))!.GetResult<string>(), Is.EqualTo("a large machine in c7-net"));
+
+        // sample: clock
+        await jobs.ScheduleAsync("hourly", "@hourly", new CreateNetwork("c8"));
+        await test.RunJobsAsync(TimeSpan.FromHours(3)); // three jobs have run, each at its time
+        // end
+
+        Assert.That(await jobs.IdsAsync(JobState.Done), Does.Contain("hourly@2000-01-01T03:00:00Z"));
+        await host.StopAsync();
     }
 
     [Test]
@@ -125,12 +158,17 @@ internal sealed class JobSampleTests
 
     [Test]
     public void The_page_holds_these_very_lines(
-        [Values("enqueue", "schedule", "host", "handler", "readme")] string sample
+        [Values("enqueue", "schedule", "host", "handler", "readme", "graph", "step", "clock")] string sample
     )
     {
-        string page = File.ReadAllText(
-            Path.Combine(TestRun.Repository, sample == "readme" ? "README.md" : "docs/embed/jobs.md")
-        );
+        string path = sample switch
+        {
+            "readme" => "README.md",
+            "graph" or "step" => "docs/embed/job-graphs.md",
+            "clock" => "docs/embed/testing.md",
+            _ => "docs/embed/jobs.md",
+        };
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, path));
         string here = File.ReadAllText(
             Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Jobs/JobSampleTests.cs")
         );
@@ -142,20 +180,44 @@ internal sealed class JobSampleTests
 
     private sealed record Item(string Name, int Count);
 
+    private sealed record CreateNetwork(string Cluster);
+
+    private sealed record CreateVm(string Size);
+
+    private sealed record DeleteCluster(string Cluster);
+
+    private sealed class Builder : IJobHandler<CreateNetwork>, IJobHandler<CreateVm>, IJobHandler<DeleteCluster>
+    {
+        // sample: step
+        public async Task RunAsync(CreateVm payload, JobClaim job, CancellationToken cancellationToken)
+        {
+            string? subnet = await job.GetResultAsync<string>("network", cancellationToken);
+            job.SetResult($"a {payload.Size} machine in {subnet}"); // stored with the completion
+        }
+
+        // end
+
+        public async Task RunAsync(CreateNetwork payload, JobClaim job, CancellationToken cancellationToken) =>
+            job.SetResult($"{payload.Cluster}-net");
+
+        public Task RunAsync(DeleteCluster payload, JobClaim job, CancellationToken cancellationToken) =>
+            Task.CompletedTask;
+    }
+
     // sample: handler
+    [JobKind("export")] // optional: without it, the kind is the type's name
     public sealed record Export(string User, int Pages);
 
-    public sealed class Exporter : IJobHandler
+    public sealed class Exporter : IJobHandler<Export>
     {
-        public async Task RunAsync(JobClaim job, CancellationToken cancellationToken)
+        public async Task RunAsync(Export payload, JobClaim job, CancellationToken cancellationToken)
         {
-            Export export = job.GetPayload<Export>();
-            for (int page = job.GetProgress<int>() + 1; page <= export.Pages; page++)
+            for (int page = job.GetProgress<int>() + 1; page <= payload.Pages; page++)
             {
                 await job.HeartbeatAsync(page, t => t.Put($"pages/{job.Id}/{page}", "text"), cancellationToken);
             }
 
-            await job.CompleteAsync(t => t.Update<int>($"exported/{export.User}", n => n + 1), cancellationToken);
+            await job.CompleteAsync(t => t.Update<int>($"exported/{payload.User}", n => n + 1), cancellationToken);
         }
     }
     // end
