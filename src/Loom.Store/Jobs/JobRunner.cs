@@ -60,14 +60,32 @@ internal sealed class JobRunner(
         {
             foreach (JobClaim job in await ClaimAsync(ending.Token).ConfigureAwait(false))
             {
-                _ = Task.Run(
-                    async () =>
-                    {
-                        await GuardAsync(RunOneAsync(job, drained, ending.Token), ending).ConfigureAwait(false);
-                        load.Leave(job.Held.Record.RunsAlone);
-                    },
-                    CancellationToken.None
-                );
+                _ = Task.Run(() => RunInLoadAsync(job, ending, drained), CancellationToken.None);
+            }
+        }
+    }
+
+    private async Task RunInLoadAsync(JobClaim job, CancellationTokenSource ending, CancellationToken drained)
+    {
+        bool isAlone = job.Held.Record.RunsAlone;
+        bool isEnding = false;
+        await GuardAsync(RunOneAsync(job, Returned, drained, ending.Token), ending).ConfigureAwait(false);
+        if (isEnding)
+        {
+            load.LeaveEnded();
+        }
+        else
+        {
+            load.Leave(isAlone);
+        }
+
+        // The claim of the next job need not wait a round trip for the completion of this one.
+        void Returned()
+        {
+            if (!isAlone)
+            {
+                isEnding = true;
+                load.BeginEnding();
             }
         }
     }
@@ -89,13 +107,19 @@ internal sealed class JobRunner(
         }
     }
 
-    private async Task RunOneAsync(JobClaim job, CancellationToken drained, CancellationToken stop)
+    private async Task RunOneAsync(JobClaim job, Action returned, CancellationToken drained, CancellationToken stop)
     {
         using JobAttempt attempt = new(job, parts.Options, drained, abandon);
         await using (job.ConfigureAwait(false))
         {
             stop.ThrowIfCancellationRequested();
-            await SettleAsync(job, await attempt.RunAsync(handler).ConfigureAwait(false), stop).ConfigureAwait(false);
+            Exception? exception = await attempt.RunAsync(handler).ConfigureAwait(false);
+            if (exception is null)
+            {
+                returned();
+            }
+
+            await SettleAsync(job, exception, stop).ConfigureAwait(false);
         }
 
         // A handler that ignores its time limit keeps its place, so that such handlers cannot pile up without a bound.

@@ -1,4 +1,4 @@
-using DotNext.Threading;
+using AsyncStateTracker = DotNext.Threading.AsyncStateTracker;
 
 namespace Loom.Store.Jobs;
 
