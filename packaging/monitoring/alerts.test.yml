@@ -318,3 +318,33 @@ tests:
             exp_annotations:
               summary: The client certificate of a has expired.
               description: New connections fail, and a member that restarts cannot return. Replace the files.
+
+  - name: LoomJobsDead
+    interval: 4m
+    input_series:
+      - {series: 'loom_queue_jobs{job="loom", instance="a", queue="mail", state="dead"}', values: 0x15 2x25}
+      - {series: 'loom_queue_jobs{job="loom", instance="a", queue="sms", state="done"}', values: 9x40}
+    alert_rule_test:
+      - {alertname: LoomJobsDead, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomJobsDead
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, queue: mail}
+            exp_annotations:
+              summary: The queue mail of loom has dead jobs.
+              description: Run loom jobs list --state dead, which shows their errors. Retry or purge them.
+
+  - name: LoomJobsNotTaken
+    interval: 4m
+    input_series:
+      - {series: 'loom_queue_stalled_seconds{job="loom", instance="a", queue="mail"}', values: 0x15 240+240x25}
+      - {series: 'loom_queue_stalled_seconds{job="loom", instance="a", queue="sms"}', values: 200x40}
+    alert_rule_test:
+      - {alertname: LoomJobsNotTaken, eval_time: 1h, exp_alerts: []}
+      - alertname: LoomJobsNotTaken
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loom, queue: mail}
+            exp_annotations:
+              summary: No worker takes the jobs of the queue mail of loom.
+              description: Start a worker that has handlers for their kinds, and read its log.

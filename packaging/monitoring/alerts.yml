@@ -165,3 +165,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no good backup of the last 26 hours."
           description: Run loom events, which says why. If the schedule is not daily, change the hours of this rule.
+
+      - alert: LoomJobsDead
+        expr: max by (job, queue) (loom_queue_jobs{state="dead"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The queue {{ $labels.queue }} of {{ $labels.job }} has dead jobs.
+          description: Run loom jobs list --state dead, which shows their errors. Retry or purge them.
+
+      - alert: LoomJobsNotTaken
+        expr: min by (job, queue) (loom_queue_stalled_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No worker takes the jobs of the queue {{ $labels.queue }} of {{ $labels.job }}.
+          description: Start a worker that has handlers for their kinds, and read its log.

@@ -20,7 +20,7 @@ def filled(query):
 def metrics_in(query):
     """The words that are neither functions, labels nor keywords."""
     bare = re.sub(r"\{.*?\}|\[.*?\]|\b(by|on|group_left) \(.*?\)|\w+\(", " ", query)
-    return set(re.findall(r"\b[a-z]\w*", bare)) - {"and", "or", "offset", "sum", "max", "count"}
+    return set(re.findall(r"\b[a-z]\w*", bare)) - {"and", "or", "offset", "sum", "min", "max", "count"}
 
 
 class Monitoring(Case):
@@ -88,6 +88,7 @@ class Monitoring(Case):
             eventually(lambda: self.assertEqual([q for q in to if not self.ask("query", query=q)["result"]], []) or True)
 
         eventually(lambda: run(*loom, "put", "greeting", "hello"))
+        eventually(lambda: run(*loom, "jobs", "pause", "mail"))  # The gauges of queues need a queue.
         self.wait_for_alerts()
         wait_for_answers([query for query in queries if "writes_failed" not in query])
         for variable in DASHBOARD["templating"]["list"][1:]:

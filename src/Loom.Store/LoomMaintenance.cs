@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
+using Loom.Store.Diagnostics;
 using Loom.Store.Maintenance;
 using Loom.Store.Replica;
 
@@ -10,6 +11,9 @@ namespace Loom.Store;
 internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 {
     private static readonly TimeSpan TrimPause = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>For the workers on this store. Null: nothing is measured.</summary>
+    public JobMetrics? JobMetrics => access.Replica.JobMetrics;
 
     public ValueTask<LoomStatus> StatusAsync(CancellationToken cancellationToken = default) =>
         new(access.Replica.Status);

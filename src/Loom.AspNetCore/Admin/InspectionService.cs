@@ -6,6 +6,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Inspection;
+using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Admin;
 
@@ -86,6 +87,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             ClusterId = $"{status.Raft.ClusterId:x}",
             AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
+            Queues = await QueueSurvey.OfAllAsync(store, stop),
             Members =
             [
                 .. responses[0]

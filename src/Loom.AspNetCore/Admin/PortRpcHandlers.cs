@@ -48,7 +48,11 @@ internal sealed class PortRpcHandlers(
         {
             Handle(WarningsTopic, () => Encoding.UTF8.GetBytes(string.Join('\n', Warnings)));
             Handle(DoctorRpc.Port, () => JsonSerializer.SerializeToUtf8Bytes(facts(), ReportJson.Default.PortReport));
-            Handle(DoctorRpc.Metrics, () => Encoding.UTF8.GetBytes(metrics.Text()));
+            responses.Add(
+                store.Cluster.Rpc.Handle(DoctorRpc.Metrics, async (_, _) =>
+                    Encoding.UTF8.GetBytes(await metrics.TextAsync())
+                )
+            );
         }
         catch (InvalidOperationException)
         {

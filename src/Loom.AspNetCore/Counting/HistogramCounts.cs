@@ -7,11 +7,13 @@ internal sealed class HistogramCounts(IReadOnlyList<double> bounds)
 
     // One more than bounds: what is above the last.
     private readonly long[] counts = new long[bounds.Count + 1];
-    private long nanoseconds;
+
+    // A long would overflow when a million jobs have waited three hours each.
+    private double nanoseconds;
 
     public IReadOnlyList<double> Bounds => bounds;
 
-    public double Sum => Interlocked.Read(ref nanoseconds) / Nano;
+    public double Sum => Volatile.Read(ref nanoseconds) / Nano;
 
     public void Record(double seconds)
     {
@@ -22,7 +24,12 @@ internal sealed class HistogramCounts(IReadOnlyList<double> bounds)
         }
 
         Interlocked.Increment(ref counts[bucket]);
-        Interlocked.Add(ref nanoseconds, (long)(seconds * Nano));
+        double more = Math.Truncate(seconds * Nano);
+        double seen;
+        do
+        {
+            seen = Volatile.Read(ref nanoseconds);
+        } while (!Interlocked.CompareExchange(ref nanoseconds, seen + more, seen).Equals(seen));
     }
 
     /// <summary>How many were at or below each bound, and, last, how many there were.</summary>

@@ -10,7 +10,7 @@ using Loom.Store;
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>What root may do on the dashboard. A call is a dry run unless it says <c>"apply": true</c>.</summary>
-internal sealed class DashboardActions(ILoomReplica store, ILogger log)
+internal sealed partial class DashboardActions(ILoomReplica store, ILogger log)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
@@ -110,7 +110,7 @@ internal sealed class DashboardActions(ILoomReplica store, ILogger log)
             : null;
         if (obstacle is not null)
         {
-            throw new DashboardRefusal(StatusCodes.Status409Conflict, $"{obstacle} Nothing was changed.");
+            throw Conflict(obstacle);
         }
 
         if (call.IsSet("apply"))

@@ -1,17 +1,19 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Loom.Store;
+using Loom.Store.Inspection;
+using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>Queues and jobs, read from this replica. Counts come from the keys of a queue (docs/embed/jobs.md).</summary>
+/// <summary>Queues and lists of jobs, read from this replica.</summary>
 internal static class DashboardJobs
 {
     private const int Rows = 100;
-    private const int MostQueues = 50;
     private const int MostClaims = 2000;
+    private const int LongestText = 200;
 
-    // Reads of 500 jobs each, after which a search for the jobs of one state gives up.
+    // Reads of 500 jobs each, after which a search gives up.
     private const int MostReads = 40;
 
     /// <summary>All queues, or the one named <c>queue</c>: a user may have the right to read only that.</summary>
@@ -19,19 +21,24 @@ internal static class DashboardJobs
     {
         (List<string> names, bool more) = call.Text("queue") is { Length: > 0 } one
             ? ([one], false)
-            : NamesOf(call.Store);
+            : QueueSurvey.NamesOf(call.Store);
         List<JsonNode> rows = [];
-        foreach (string name in names)
+        foreach (LoomJobs queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store))))
         {
-            long running = DashboardKeys.Count(call.Store, Keys(name, "live/claim/"));
-            IReadOnlyList<JobSchedule> schedules = await Queue(name, Local(call.Store)).ListSchedulesAsync(call.Token);
+            QueueReport status = await QueueSurvey.OfAsync(call.Store, queue, call.Token);
+            IReadOnlyList<JobSchedule> schedules = await queue.ListSchedulesAsync(call.Token);
             rows.Add(
                 new JsonObject
                 {
-                    ["name"] = name,
-                    ["waiting"] = Math.Max(0, DashboardKeys.Count(call.Store, Keys(name, "live/job/")) - running),
-                    ["running"] = running,
-                    ["ended"] = DashboardKeys.Count(call.Store, Keys(name, "ended/")),
+                    ["name"] = queue.Name,
+                    ["waiting"] = status.Waiting,
+                    ["running"] = status.Running,
+                    ["done"] = status.Done,
+                    ["dead"] = status.Dead,
+                    ["cancelled"] = status.Cancelled,
+                    ["paused"] = status.IsPaused,
+                    ["limit"] = status.Limit,
+                    ["stalled"] = status.StalledSeconds >= QueueReport.StalledTooLong,
                     ["schedules"] = DashboardCall.List(
                         schedules.Take(Rows).Select(plan => (JsonNode)$"{plan.Name}: {plan.Cron}")
                     ),
@@ -42,46 +49,45 @@ internal static class DashboardJobs
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = more };
     }
 
-    /// <summary>The first jobs of <c>queue</c> that are in <c>state</c>, by id.</summary>
+    /// <summary>The first jobs of <c>queue</c> that are in <c>state</c>.</summary>
     public static async Task<JsonObject> ListAsync(DashboardCall call)
     {
         JobState state = Enum.TryParse(call.Text("state"), ignoreCase: true, out JobState named)
             ? named
             : throw DashboardRefusal.Wrong("The state must be waiting, running, done, dead or cancelled.");
-        int reads = 0;
-        TransactionRunner local = Local(call.Store);
-        LoomJobs queue = Queue(call.Text("queue"), (read, token) =>
-            reads++ < MostReads ? local(read, token) : throw new OperationCanceledException()
-        );
         List<JsonNode> rows = [];
+        bool gaveUp = false;
         try
         {
-            await foreach (JobInfo job in queue.ListAsync(state, call.Token).Take(Rows + 1))
+            // The search adds what has no mark: graphs that run, and jobs that an older version has ended.
+            IAsyncEnumerable<JobInfo> jobs = MarkedAsync(call, state)
+                .Concat(Queue(call, Bounded(call)).ListAsync(state, call.Token));
+            await foreach (JobInfo job in jobs.DistinctBy(job => job.Id).Take(Rows + 1))
             {
                 rows.Add(Row(job));
             }
         }
-        catch (OperationCanceledException) when (reads > MostReads)
+        catch (OperationCanceledException) when (!call.Token.IsCancellationRequested)
         {
-            // The response says that there may be more.
+            gaveUp = true;
         }
 
         return new JsonObject
         {
             ["rows"] = DashboardCall.List(rows.Take(Rows)),
-            ["more"] = rows.Count > Rows || reads > MostReads,
+            ["more"] = rows.Count > Rows || gaveUp,
         };
     }
 
     /// <summary>How many jobs each worker runs now. Null: there is no queue.</summary>
     public static JsonObject? Workers(ILoomReplica store)
     {
-        List<string> queues = NamesOf(store).Names;
+        List<string> queues = QueueSurvey.NamesOf(store).Names;
         JsonObject workers = [];
         int left = MostClaims;
         foreach (string name in queues.TakeWhile(_ => left > 0))
         {
-            RangeQuery claims = new(Keys(name, "live/claim/")) { Limit = left, MaxBytes = 4 << 20 };
+            RangeQuery claims = new(new JobKeys(name).Claim.All) { Limit = left, MaxBytes = 4 << 20 };
             foreach (KeyValue claim in store.Range(claims).Pairs)
             {
                 // The value of a claim is its worker's name, a space and a random number.
@@ -95,40 +101,64 @@ internal static class DashboardJobs
         return queues.Count > 0 ? workers : null;
     }
 
-    /// <summary>As <c>LoomJobs.NamesAsync</c>, but with a bound: it runs every second.</summary>
-    private static (List<string> Names, bool More) NamesOf(ILoomReplica store)
+    /// <summary>Local reads, which throw <see cref="OperationCanceledException"/> when there were too many.</summary>
+    public static TransactionRunner Bounded(DashboardCall call)
     {
-        List<string> names = [];
-        KeyRange rest = KeyRange.Prefix("loom/jobs/");
-        int root = rest.Start.Length;
-        for (int reads = 0; DashboardKeys.First(store, rest) is { } first; reads++)
-        {
-            if (reads == MostQueues)
-            {
-                return (names, true);
-            }
-
-            int length = first.Key.Span[root..].IndexOf((byte)'/');
-            string name = length < 0 ? "" : Encoding.UTF8.GetString(first.Key.Span.Slice(root, length));
-            if (name.Length is > 0 and <= 200 && !name.Any(char.IsControl))
-            {
-                names.Add(name);
-            }
-
-            rest = rest with
-            {
-                Start =
-                    length < 0 ? (byte[])[.. first.Key.Span, 0] : KeyRange.Prefix(first.Key[..(root + length + 1)]).End,
-            };
-        }
-
-        return (names, false);
+        int reads = 0;
+        TransactionRunner local = QueueSurvey.Local(call.Store);
+        return (read, token) => reads++ < MostReads ? local(read, token) : throw new OperationCanceledException();
     }
 
-    private static KeyRange Keys(string queue, string family) => KeyRange.Prefix($"loom/jobs/{queue}/{family}");
+    public static LoomJobs Queue(DashboardCall call, TransactionRunner run) => Queue(call.Text("queue"), run);
 
-    private static TransactionRunner Local(ILoomReplica store) =>
-        (read, token) => store.TransactAsync(read, ReadConsistency.Local, token);
+    /// <summary>Any client may have written a record, so its texts have no bound of their own.</summary>
+    public static string? Cut(string? text, int most = LongestText) => text?.Length > most ? text[..most] + "…" : text;
+
+    public static JsonObject Row(JobInfo job) =>
+        new()
+        {
+            ["id"] = job.Id,
+            ["state"] = job.State.ToString().ToLowerInvariant(),
+            ["kind"] = Cut(job.Kind),
+            ["isGraph"] = job.IsGraph,
+            ["worker"] = Cut(job.Worker),
+            ["attempts"] = job.Attempts,
+            ["maxAttempts"] = job.MaxAttempts,
+            ["takeovers"] = job.Takeovers,
+            ["created"] = job.CreatedAt.ToUnixTimeMilliseconds(),
+            ["due"] = job.DueAt?.ToUnixTimeMilliseconds(),
+            ["ended"] = job.EndedAt?.ToUnixTimeMilliseconds(),
+            ["error"] = Cut(job.Error)?.Split('\r', '\n')[0],
+        };
+
+    /// <summary>The jobs that a key of their own marks. So one dead job is found among a million that are done.</summary>
+    private static async IAsyncEnumerable<JobInfo> MarkedAsync(DashboardCall call, JobState state)
+    {
+        LoomJobs queue = Queue(call, QueueSurvey.Local(call.Store));
+        JobKeys.Family? marks = state switch
+        {
+            JobState.Running => queue.Keys.Claim,
+            JobState.Dead => queue.Keys.Dead,
+            JobState.Cancelled => queue.Keys.Cancelled,
+            _ => null,
+        };
+        if (marks is null)
+        {
+            yield break;
+        }
+
+        foreach (KeyValue mark in call.Store.Range(new(marks.All) { Limit = Rows + 1, KeysOnly = true }).Pairs)
+        {
+            if (
+                marks.IdOf(mark.Key) is { } id
+                && (await queue.Reads.JobAsync(id, [], call.Token)).Job is { } job
+                && job.State == state
+            )
+            {
+                yield return job.ToInfo(queue.Name);
+            }
+        }
+    }
 
     private static LoomJobs Queue(string name, TransactionRunner run)
     {
@@ -141,17 +171,4 @@ internal static class DashboardJobs
             throw DashboardRefusal.Wrong("The name of a queue has 1 to 200 characters, and no '/'.");
         }
     }
-
-    private static JsonObject Row(JobInfo job) =>
-        new()
-        {
-            ["id"] = job.Id,
-            ["worker"] = job.Worker,
-            ["attempts"] = job.Attempts,
-            ["maxAttempts"] = job.MaxAttempts,
-            ["takeovers"] = job.Takeovers,
-            ["created"] = job.CreatedAt.ToUnixTimeMilliseconds(),
-            ["due"] = job.DueAt?.ToUnixTimeMilliseconds(),
-            ["error"] = job.Error,
-        };
 }

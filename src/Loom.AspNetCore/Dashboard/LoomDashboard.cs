@@ -148,6 +148,7 @@ internal sealed class LoomDashboard
             "change" => actions.ChangeAsync(call, connection),
             "set" => actions.SetAsync(call, connection),
             "transfer" => actions.TransferAsync(call, connection),
+            "steer" => actions.SteerAsync(call, connection),
             "watches" => lists.WatchesAsync(call),
             "events" => lists.EventsAsync(call),
             _ => ReadInTurnAsync(name, call),
@@ -179,6 +180,7 @@ internal sealed class LoomDashboard
             "locks" => await lists.LocksAsync(call),
             "queues" => await DashboardJobs.QueuesAsync(call),
             "jobs" => await DashboardJobs.ListAsync(call),
+            "job" => await DashboardJob.ReadAsync(call),
             _ => throw new DashboardRefusal(
                 StatusCodes.Status404NotFound,
                 "This member has no such call. Reload the page."

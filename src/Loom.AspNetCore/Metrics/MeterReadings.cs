@@ -13,12 +13,13 @@ namespace Loom.AspNetCore.Metrics;
 /// </summary>
 internal sealed class MeterReadings : IDisposable
 {
-    /// <summary>Series that an instrument may have: its tags come from us, and are few.</summary>
-    private const int MaxSeries = 256;
+    /// <summary>Series that an instrument may have: the attempts of jobs have the most, some 600.</summary>
+    private const int MaxSeries = 1024;
 
     private readonly MeterListener listener = new();
     private readonly ConcurrentDictionary<Instrument, ConcurrentDictionary<string, double>> values = new();
     private readonly ConcurrentDictionary<Instrument, HistogramCounts> histograms = new();
+    private readonly ConcurrentDictionary<Instrument, ConcurrentDictionary<string, HistogramCounts>> tagged = new();
     private readonly string directory;
 
     /// <param name="directory">The member's data directory: its name may be that of another store in this process.</param>
@@ -30,6 +31,7 @@ internal sealed class MeterReadings : IDisposable
         {
             values.TryRemove(instrument, out _);
             histograms.TryRemove(instrument, out _);
+            tagged.TryRemove(instrument, out _);
         };
         listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Measured(instrument, value, tags));
         listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Measured(instrument, value, tags));
@@ -50,6 +52,7 @@ internal sealed class MeterReadings : IDisposable
     /// </summary>
     public void Write(PrometheusText text)
     {
+        // Each dictionary is copied before it is sorted: LINQ fails on one that grows meanwhile.
         // A gauge whose tags are gone (an alarm, a peer) must not stay.
         foreach ((Instrument instrument, ConcurrentDictionary<string, double> series) in values)
         {
@@ -61,30 +64,43 @@ internal sealed class MeterReadings : IDisposable
 
         listener.RecordObservableInstruments();
         foreach (
-            (Instrument instrument, ConcurrentDictionary<string, double> series) in values.OrderBy(
-                pair => pair.Key.Name,
-                StringComparer.Ordinal
-            )
+            (Instrument instrument, ConcurrentDictionary<string, double> series) in values
+                .ToArray()
+                .OrderBy(pair => pair.Key.Name, StringComparer.Ordinal)
         )
         {
             bool isCounter = instrument is Counter<long> or ObservableCounter<long>;
             string name = Name(instrument) + (isCounter ? "_total" : "");
             text.Begin(name, isCounter ? "counter" : "gauge", instrument.Description ?? "");
-            foreach ((string labels, double value) in series.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            foreach (
+                (string labels, double value) in series.ToArray().OrderBy(pair => pair.Key, StringComparer.Ordinal)
+            )
             {
                 text.Sample(name, value, Labels(labels));
             }
         }
 
         foreach (
-            (Instrument instrument, HistogramCounts counts) in histograms.OrderBy(
-                pair => pair.Key.Name,
-                StringComparer.Ordinal
-            )
+            (Instrument instrument, HistogramCounts counts) in histograms
+                .ToArray()
+                .OrderBy(pair => pair.Key.Name, StringComparer.Ordinal)
         )
         {
             text.Begin(Name(instrument), "histogram", instrument.Description ?? "");
-            text.Histogram(Name(instrument), counts);
+            if (!tagged.TryGetValue(instrument, out ConcurrentDictionary<string, HistogramCounts>? series))
+            {
+                text.Histogram(Name(instrument), counts);
+                continue;
+            }
+
+            foreach (
+                (string labels, HistogramCounts own) in series
+                    .ToArray()
+                    .OrderBy(pair => pair.Key, StringComparer.Ordinal)
+            )
+            {
+                text.Histogram(Name(instrument), own, Labels(labels));
+            }
         }
     }
 
@@ -145,11 +161,22 @@ internal sealed class MeterReadings : IDisposable
         listening.EnableMeasurementEvents(instrument);
     }
 
+    /// <summary>Null: the histogram has too many series.</summary>
+    private HistogramCounts? SeriesOf(Instrument instrument, string labels, IReadOnlyList<double> bounds)
+    {
+        ConcurrentDictionary<string, HistogramCounts> series = tagged.GetOrAdd(instrument, _ =>
+            new(StringComparer.Ordinal)
+        );
+        return series.TryGetValue(labels, out HistogramCounts? counts) ? counts
+            : series.Count < MaxSeries ? series.GetOrAdd(labels, new HistogramCounts(bounds))
+            : null;
+    }
+
     private void Measured(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         if (histograms.TryGetValue(instrument, out HistogramCounts? histogram))
         {
-            histogram.Record(value);
+            (tags.IsEmpty ? histogram : SeriesOf(instrument, Labels(tags), histogram.Bounds))?.Record(value);
         }
         else if (
             values.TryGetValue(instrument, out ConcurrentDictionary<string, double>? series)

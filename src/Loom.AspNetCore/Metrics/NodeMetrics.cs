@@ -2,6 +2,8 @@ using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Store;
+using Loom.Store.Inspection;
+using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Metrics;
 
@@ -13,6 +15,7 @@ internal sealed class NodeMetrics : IAsyncDisposable
 {
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
 
+    private readonly ILoomReplica store;
     private readonly MeterReadings readings;
     private readonly EtcdMetrics etcd;
     private readonly CallMetrics calls;
@@ -22,7 +25,7 @@ internal sealed class NodeMetrics : IAsyncDisposable
 
     public NodeMetrics(ILoomReplica store, string directory, CallMetrics calls, EtcdVersion version)
     {
-        this.calls = calls;
+        (this.store, this.calls) = (store, calls);
         readings = new MeterReadings(directory);
         etcd = new EtcdMetrics(store, readings, version);
     }
@@ -31,17 +34,19 @@ internal sealed class NodeMetrics : IAsyncDisposable
     public void Start() => sampling = SampleAsync(closing.Token);
 
     public void Map(IEndpointRouteBuilder routes) =>
-        HealthEndpoints.Map(routes, "/metrics", context =>
-            HealthEndpoints.WriteAsync(context, 200, PrometheusText.ContentType, Text())
+        HealthEndpoints.Map(routes, "/metrics", async context =>
+            await HealthEndpoints.WriteAsync(context, 200, PrometheusText.ContentType, await TextAsync())
         );
 
-    public string Text()
+    public async Task<string> TextAsync()
     {
+        List<QueueReport> queues = await QueueSurvey.OfAllAsync(store, CancellationToken.None).ConfigureAwait(false);
         PrometheusText text = new();
         lock (gate)
         {
             PrometheusText own = new();
             readings.Write(own);
+            QueueMetrics.Write(own, queues);
             etcd.Write(text);
             calls.Write(text);
             ProcessMetrics.Write(text);

@@ -19,12 +19,14 @@ internal sealed class StoreMetrics : IDisposable
     private readonly MemberMeter meter;
     private readonly Histogram<double> write;
     private readonly Counter<long> failed;
+    private readonly Lazy<JobMetrics> jobs;
 
     /// <param name="member">The member's name.</param>
     /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
     public StoreMetrics(string member, string directory)
     {
         meter = MeterOf(member, directory);
+        jobs = new(() => new JobMetrics(meter));
         write = meter.Duration(
             "loom.store.write.duration",
             "Time from the proposal of a write until it was applied here."
@@ -53,6 +55,9 @@ internal sealed class StoreMetrics : IDisposable
     public WriteTimes Times { get; } = new();
 
     public ReadCounter Reads { get; } = new();
+
+    /// <summary>Made at the first attempt, so a member without a worker has no such series.</summary>
+    public JobMetrics Jobs => jobs.Value;
 
     public bool MeasuresWrites => write.Enabled || Times.IsWanted;
 

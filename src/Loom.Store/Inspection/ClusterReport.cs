@@ -16,6 +16,9 @@ internal sealed record ClusterReport
 
     /// <summary>Every member of the configuration, whether it responded or not.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; set; } = [];
+
+    /// <summary>The first queues of jobs by name, on the replica of the asked member. Empty from an older version.</summary>
+    public IReadOnlyList<QueueReport> Queues { get; set; } = [];
 }
 
 /// <summary>A member as the configuration has it, and its responses.</summary>

@@ -113,13 +113,19 @@ internal sealed class JobRunner(
         await using (job.ConfigureAwait(false))
         {
             stop.ThrowIfCancellationRequested();
+            AttemptMeasurement? measurement = await AttemptMeasurement.BeginAsync(job).ConfigureAwait(false);
             Exception? exception = await attempt.RunAsync(handler).ConfigureAwait(false);
+            measurement?.HandlerEnded();
             if (exception is null)
             {
                 returned();
             }
 
             await SettleAsync(job, exception, stop).ConfigureAwait(false);
+            if (measurement is not null)
+            {
+                await measurement.EndAsync().ConfigureAwait(false);
+            }
         }
 
         // A handler that ignores its time limit keeps its place, so that such handlers cannot pile up without a bound.

@@ -98,6 +98,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     public LocalReads Reads { get; }
 
+    /// <summary>Null: nothing is measured.</summary>
+    public JobMetrics? JobMetrics => metrics?.Jobs;
+
     public HashQueue Hashes { get; }
 
     public AuditNotes Notes => maintenance.Notes;

@@ -228,13 +228,13 @@ internal sealed partial class MetricsTests
         using MeterReadings readings = new(Place);
         for (int round = 0; round < 2; round++)
         {
-            for (int i = 0; i < 1000; i++)
+            for (int i = 0; i < 2000; i++)
             {
                 counter.Add(1, new KeyValuePair<string, object?>("i", i));
             }
         }
 
-        Assert.That(readings.Total("loom.series"), Is.EqualTo(2 * 256));
+        Assert.That(readings.Total("loom.series"), Is.EqualTo(2 * 1024));
     }
 
     private static async Task<string> ScrapeAsync(NodeServer server)

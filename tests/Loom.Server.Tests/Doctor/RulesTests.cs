@@ -13,6 +13,10 @@ internal sealed class RulesTests
     private static readonly (string Name, Action<Patient> Spoil, string Findings)[] Cases =
     [
         ("healthy", _ => { }, ""),
+        ("dead jobs", p => p.Cluster.Queues = [new() { Dead = 1 }], "Warning jobs-dead"),
+        ("jobs that are due", p => p.Cluster.Queues = [new() { Cancelled = 1, StalledSeconds = 299 }], ""),
+        ("no worker", p => p.Cluster.Queues = [new() { StalledSeconds = 300 }], "Warning jobs-not-taken"),
+        ("paused queue", p => p.Cluster.Queues = [new() { IsPaused = true }], "Note queue-paused"),
         ("killed", p => p.Kill("c"), "Critical member-down c"),
         ("two killed", KillTwo, "Critical no-quorum; Warning member-unknown b; Warning member-unknown c"),
         (

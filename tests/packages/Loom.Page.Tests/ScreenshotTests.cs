@@ -39,11 +39,7 @@ internal sealed class ScreenshotTests : BrowserTest
         await ShootAsync("page-lost-datacenter");
         await Tab.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Light });
 
-        await Link("Jobs").ClickAsync();
-        await Expect(Group("Jobs")).ToBeVisibleAsync();
         await Tab.SetViewportSizeAsync(1280, 640);
-        await ShootAsync("page-jobs");
-
         using Calls gateway = new(url[..^"/loom".Length]);
         string key = Calls.Base64("config/checkout");
         foreach (
@@ -72,6 +68,22 @@ internal sealed class ScreenshotTests : BrowserTest
 
         // The demo then stops its members and deletes their directories.
         await demo.TerminateAsync();
+    }
+
+    [Test]
+    [Explicit("writes the pictures in docs/images")]
+    public async Task Jobs_are_photographed()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await using Sample sample = await Sample.AddAsync(fleet["east1"]);
+        await Tab.SetViewportSizeAsync(1280, 700);
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?queue=provision&state=dead");
+        await Expect(Group("Jobs")).ToBeVisibleAsync();
+        await ShootAsync("page-jobs");
+        await Tab.SetViewportSizeAsync(1280, 900);
+        await Tab.GotoAsync(fleet.Url("east1") + "#/job?queue=provision&id=cluster-7");
+        await Expect(Group("Steps")).ToBeVisibleAsync();
+        await ShootAsync("page-graph");
     }
 
     private Task<byte[]> ShootAsync(string name) =>

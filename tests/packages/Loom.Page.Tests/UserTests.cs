@@ -29,6 +29,8 @@ internal sealed class UserTests : BrowserTest
             "history",
             "queues",
             "jobs",
+            "job",
+            "steer",
             "events",
             "grants",
             "change",

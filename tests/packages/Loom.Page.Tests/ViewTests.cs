@@ -19,6 +19,7 @@ internal sealed class ViewTests : BrowserTest
         ("key?key=YXBwL2NvbmZpZw==", "Versions", "{\"rate\":1}"),
         ("jobs", "Jobs", "noweast1@east1 of"),
         ("jobs?state=waiting", "Jobs", "later"),
+        ("job?queue=provision&id=cluster-7", "Steps", "networkdoneCreateNetwork"),
         ("locks", "Locks", "app/locka2holder a2"),
         ("leases", "Leases", "app/lock/a1secret/beside"),
         ("watches", "Watches", "east1app/*10"),

@@ -1,4 +1,4 @@
-// A change of the members or of a setting: choose, read the dry run, apply. What is applied is what was tried.
+// A change of the members, a setting or a job: choose, read the dry run, apply. What is applied is what was tried.
 import { h, patch, note, field, form, table, badge } from "./dom.js";
 import { call } from "./api.js";
 import { cluster } from "./cluster.js";
@@ -57,12 +57,17 @@ export function set({ name, value, allowed }) {
   open(`Change ${name}`, { kind: "set", name }, fields, effect);
 }
 
+/** There is nothing to choose, so the dry run begins at once. */
+export function steer(title, request) {
+  open(title, { kind: "steer", ...request }, [], (_, { effect }) => note("plain", effect));
+}
+
 function open(title, fixed, fields, describe = plan) {
   const outcome = h("div.stack", { role: "status" });
   const risk = h("div");
   const dialog = h("dialog", { "aria-labelledby": "change" });
   const close = h("button", { type: "button", onclick: () => dialog.close() }, "Close");
-  const send = (request) => call(["transfer", "set"].includes(request.kind) ? request.kind : "change", request);
+  const send = (request) => call(["transfer", "set", "steer"].includes(request.kind) ? request.kind : "change", request);
   let edits = 0;
 
   async function tryOut(values) {
@@ -106,7 +111,8 @@ function open(title, fixed, fields, describe = plan) {
   dialog.onclose = () => dialog.remove();
   document.body.append(dialog);
   dialog.showModal();
-  inputs.querySelector("input, select").focus();
+  if (fields.length) inputs.querySelector("input, select").focus();
+  else tryOut({});
 }
 
 function plan(request, { members, placement, later }) {

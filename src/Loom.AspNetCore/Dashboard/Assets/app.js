@@ -14,6 +14,7 @@ const FILES = new Map([
   ["keys", "keys"],
   ["key", "key"],
   ["jobs", "jobs"],
+  ["job", "job"],
   ["locks", "lists"],
   ["leases", "lists"],
   ["watches", "lists"],
@@ -80,7 +81,7 @@ async function open(moveFocus) {
   });
   shown = { view: (module?.[name] ?? missing)(Object.fromEntries(new URLSearchParams(query)), draw) };
   for (const link of document.querySelectorAll("nav a")) {
-    link.ariaCurrent = link.hash === `#/${{ overview: "", key: "keys" }[name] ?? name}` ? "page" : null;
+    link.ariaCurrent = link.hash === `#/${{ overview: "", key: "keys", job: "jobs" }[name] ?? name}` ? "page" : null;
   }
   element("view").replaceChildren();
   draw();

@@ -105,7 +105,7 @@ function fold(lines) {
   return lines.flatMap((line, i) => (isNear(i) ? [line] : i === 0 || isNear(i - 1) ? [[" ", "⋯"]] : []));
 }
 
-function listing(label, lines) {
+export function listing(label, lines) {
   const line = ([sign, text]) => h({ "+": "ins", "-": "del" }[sign] ?? "span", `${sign && sign + " "}${text}\n`);
   return [
     h("pre", { tabindex: 0, role: "group", "aria-label": label }, lines.slice(0, MOST_LINES).map(line)),

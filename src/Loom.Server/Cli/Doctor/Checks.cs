@@ -300,6 +300,27 @@ internal static class Checks
         "Spread the voters over three datacenters. Compare layouts with: loom plan."
     );
 
+    public static readonly Check JobsDead = Add(
+        "jobs-dead",
+        "A queue has dead jobs",
+        "These jobs have used up their attempts. Their work is not done, and the store forgets them after some time.",
+        "Read their errors: loom jobs list QUEUE --state dead. Mend the cause, and use loom jobs retry. Or forget them: loom jobs purge QUEUE --state dead."
+    );
+
+    public static readonly Check JobsNotTaken = Add(
+        "jobs-not-taken",
+        "No worker takes the jobs of a queue",
+        "A job has been due for five minutes, and no job of its queue runs. The queue is not paused.",
+        "Start a worker for the queue, and read its log. A worker takes only the kinds that it has handlers for: loom jobs list QUEUE shows the kinds."
+    );
+
+    public static readonly Check QueuePaused = Add(
+        "queue-paused",
+        "A queue is paused",
+        "No worker begins a job of the queue. New jobs are still taken in, and use the quota.",
+        "When the reason for the pause is gone, run: loom jobs resume QUEUE."
+    );
+
     public static IReadOnlyList<Check> All => Known;
 
     public static Check? Find(string code) =>

@@ -28,6 +28,7 @@ internal static class Diagnosis
             .. SpaceRules.Of(cluster),
             .. cluster.Examined.SelectMany(LimitRules.Of),
             .. cluster.Examined.SelectMany(SecurityRules.Of),
+            .. facts.Queues.SelectMany(QueueRules.Of),
         ];
     }
 

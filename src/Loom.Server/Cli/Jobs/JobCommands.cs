@@ -7,20 +7,21 @@ using Wire = Loom.AspNetCore.Etcd.Protos;
 namespace Loom.Server.Cli.Jobs;
 
 /// <summary><c>loom jobs</c>: the library's <see cref="LoomJobs"/>, through a node.</summary>
-internal static class JobCommands
+internal static partial class JobCommands
 {
     private const int DefaultLimit = 1_000;
 
     public static Command Create(CommandLineOptions common) =>
-        new("jobs", "List, show, retry, cancel and remove the jobs of applications")
+        new("jobs", "Look at the jobs of applications, retry or cancel them, and control their queues")
         {
+            Status(common),
             List(common),
             Show(common),
             Change(
                 common,
                 new("retry", "Run a waiting job now, or give a dead or cancelled one its attempts again"),
                 (queue, id, token) => queue.RetryAsync(id, token),
-                "only a waiting, dead or cancelled job can be retried"
+                "only a waiting, dead or cancelled job can be retried, and no step that waits for other steps or for its graph"
             ),
             Change(
                 common,
@@ -32,8 +33,12 @@ internal static class JobCommands
                 common,
                 new("remove", "Forget a job that has ended, with its payload"),
                 (queue, id, token) => queue.RemoveAsync(id, token),
-                "cancel it first"
+                "cancel it first; a step is removed only with its graph"
             ),
+            Pause(common),
+            Resume(common),
+            Limit(common),
+            Purge(common),
             Schedules(common),
         };
 
@@ -81,8 +86,19 @@ internal static class JobCommands
     private static Command Show(CommandLineOptions common) =>
         OnJob(
             common,
-            new("show", "Show a job with its payload, progress and last error; exit code 3 when it is unknown"),
-            async (session, queue, id) => JobTable.Write(session.Data, await RequireAsync(session, queue, id))
+            new(
+                "show",
+                "Show a job with its payload, progress, result, last error and steps; exit code 3 when it is unknown"
+            ),
+            async (session, queue, id) =>
+            {
+                JobDetails job = await RequireAsync(session, queue, id);
+                JobTable.Write(
+                    session.Data,
+                    job,
+                    job.Info.IsGraph ? await queue.ListStepsAsync(id, session.CancellationToken) : null
+                );
+            }
         );
 
     private static Command Change(

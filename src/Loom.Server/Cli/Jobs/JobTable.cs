@@ -21,21 +21,41 @@ internal static class JobTable
         else
         {
             data.Table(
-                ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR"],
+                ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR", "KIND"],
                 [.. jobs.Select(Row)],
                 isWide: true
             );
         }
     }
 
-    public static void Write(DataWriter data, JobDetails job)
+    public static void Write(DataWriter data, IReadOnlyList<QueueOutput> queues)
+    {
+        if (data.IsJson)
+        {
+            data.JsonList(queues, items => new QueueListOutput(items));
+            return;
+        }
+
+        data.Table(
+            ["QUEUE", "WAITING", "RUNNING", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT"],
+            [.. queues.Select(Row)]
+        );
+    }
+
+    /// <summary>The steps are null for a job that is no graph.</summary>
+    public static void Write(DataWriter data, JobDetails job, IReadOnlyList<JobInfo>? steps)
     {
         JobInfo info = job.Info;
         ByteString payload = ByteString.CopyFrom(job.Payload.Span);
         ByteString progress = ByteString.CopyFrom(job.Progress.Span);
+        ByteString result = ByteString.CopyFrom(job.Result.Span);
         if (data.IsJson)
         {
-            data.Json(JobOutput.Of(info), JobBytesOutput.Of(payload, progress));
+            data.Json(
+                JobOutput.Of(info),
+                JobBytesOutput.Of(payload, progress, result),
+                new JobStepsOutput((steps ?? []).Select(JobOutput.Of))
+            );
             return;
         }
 
@@ -44,6 +64,9 @@ internal static class JobTable
             ("queue", Printable(info.Queue)),
             ("id", Printable(info.Id)),
             ("state", Text(info.State)),
+            ("kind", Printable(info.Kind)),
+            ("graph", Printable(info.Graph)),
+            ("after", Printable(string.Join(", ", info.After))),
             ("attempts", Attempts(info)),
             ("takeovers", info.Takeovers.ToString(CultureInfo.InvariantCulture)),
             ("priority", info.Priority.ToString(CultureInfo.InvariantCulture)),
@@ -53,7 +76,9 @@ internal static class JobTable
             ("worker", Printable(info.Worker)),
             ("payload", DataWriter.Printable(payload)),
             ("progress", DataWriter.Printable(progress)),
+            ("result", DataWriter.Printable(result)),
             .. Lines(info.Error).Select(line => ("error", Printable(line))),
+            .. (steps ?? []).Select(step => ("step", Step(step))),
         ];
         foreach ((string name, string text) in facts.Where(fact => fact.Text.Length > 0))
         {
@@ -102,8 +127,24 @@ internal static class JobTable
             Text(job.DueAt),
             Printable(job.Worker),
             Printable(error.Length > ErrorColumn ? error[..ErrorColumn] + "…" : error),
+            Printable(job.Kind ?? (job.IsGraph ? "(graph)" : "")),
         ];
     }
+
+    private static IReadOnlyList<string> Row(QueueOutput queue) =>
+        [
+            Printable(queue.Queue),
+            .. ((long[])[queue.Waiting, queue.Running, queue.Done, queue.Dead, queue.Cancelled]).Select(count =>
+                count.ToString(CultureInfo.InvariantCulture)
+            ),
+            queue.Paused ? "paused" : "active",
+            queue.Limit?.ToString(CultureInfo.InvariantCulture) ?? "none",
+        ];
+
+    private static string Step(JobInfo step) =>
+        Printable(
+            $"{step.Id} {Text(step.State)} {Attempts(step)}{(step.After.Count > 0 ? " after " : "")}{string.Join(", ", step.After)}"
+        );
 
     private static string[] Lines(string? text) =>
         text?.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries) ?? [];

@@ -3,7 +3,7 @@ using static Loom.Page.Tests.Support.Fleet;
 
 namespace Loom.Page.Tests.Support;
 
-/// <summary>Something for every view, once under <c>app/</c> and once under <c>secret/</c>, and one running job.</summary>
+/// <summary>Something for every view, once under <c>app/</c> and once under <c>secret/</c>, one running job, and a graph.</summary>
 internal sealed class Sample : IAsyncDisposable
 {
     private static readonly TimeSpan Long = TimeSpan.FromHours(1);
@@ -36,6 +36,7 @@ internal sealed class Sample : IAsyncDisposable
         JobWorker worker = mail.OpenWorker(new JobWorkerOptions { TimeToLive = Long });
         sample.held.Push(worker);
         sample.held.Push(await worker.ClaimAsync());
+        await AddGraphAsync(new LoomJobs(store, "provision"));
         return sample;
     }
 
@@ -45,5 +46,27 @@ internal sealed class Sample : IAsyncDisposable
         {
             await one.DisposeAsync();
         }
+    }
+
+    /// <summary>Its first step is done, and one of the next three is dead.</summary>
+    private static async Task AddGraphAsync(LoomJobs queue)
+    {
+        JobGraph graph = new();
+        string network = graph.Add("network", default, options: new() { Kind = "CreateNetwork" });
+        string[] machines =
+        [
+            .. Enumerable
+                .Range(1, 3)
+                .Select(n => graph.Add($"vm-{n}", default, [network], new() { Kind = "CreateVm", Priority = -n })),
+        ];
+        graph.Add("dns", default, machines, new() { Kind = "AddRecords" });
+        graph.OnFailure(default, new() { Kind = "TearDown" });
+        await queue.EnqueueAsync(graph, new() { Key = "cluster-7" });
+        await using JobWorker worker = queue.OpenWorker(new JobWorkerOptions { TimeToLive = Long });
+        await using JobClaim first = await worker.ClaimAsync();
+        first.SetResult(Bytes("10.0.0.0/24"));
+        await first.CompleteAsync();
+        await using JobClaim second = await worker.ClaimAsync();
+        await second.FailAsync("The zone has no capacity.", retry: false);
     }
 }

@@ -1,0 +1,44 @@
+using Loom.AspNetCore.Counting;
+using Loom.Store.Inspection;
+
+namespace Loom.AspNetCore.Metrics;
+
+/// <summary>The gauges of the queues of jobs: seven series for each. Every member has them, with or without a worker.</summary>
+internal static class QueueMetrics
+{
+    public static void Write(PrometheusText text, IReadOnlyList<QueueReport> queues)
+    {
+        if (queues.Count == 0)
+        {
+            return;
+        }
+
+        text.Begin("loom_queue_jobs", "gauge", "Jobs of a queue in one state, on this replica.");
+        foreach (QueueReport queue in queues)
+        {
+            void Sample(string state, long jobs) =>
+                text.Sample("loom_queue_jobs", jobs, ("queue", queue.Name), ("state", state));
+            Sample("waiting", queue.Waiting);
+            Sample("running", queue.Running);
+            Sample("done", queue.Done);
+            Sample("dead", queue.Dead);
+            Sample("cancelled", queue.Cancelled);
+        }
+
+        Gauge("loom_queue_paused", "1: no worker begins a job of the queue.", queue => queue.IsPaused ? 1 : 0);
+        Gauge(
+            "loom_queue_stalled_seconds",
+            "How long a job has been due while no job of the queue runs; 0 during a pause.",
+            queue => queue.StalledSeconds
+        );
+
+        void Gauge(string name, string help, Func<QueueReport, double> value)
+        {
+            text.Begin(name, "gauge", help);
+            foreach (QueueReport queue in queues)
+            {
+                text.Sample(name, value(queue), ("queue", queue.Name));
+            }
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using Loom.Store.Inspection;
+
+namespace Loom.Server.Cli.Doctor;
+
+/// <summary>A queue of jobs, as the asked member has it.</summary>
+internal static class QueueRules
+{
+    public static IEnumerable<Finding> Of(QueueReport queue)
+    {
+        if (queue.Dead > 0)
+        {
+            yield return Checks.JobsDead.Warning($"The queue {queue.Name} has {Words.Count(queue.Dead, "dead job")}.");
+        }
+
+        if (queue.StalledSeconds >= QueueReport.StalledTooLong)
+        {
+            yield return Checks.JobsNotTaken.Warning(
+                $"A job of the queue {queue.Name} has been due for {Words.Time(1000 * queue.StalledSeconds)}, and no job runs."
+            );
+        }
+
+        if (queue.IsPaused)
+        {
+            yield return Checks.QueuePaused.Note(
+                $"The queue {queue.Name} is paused, with {Words.Count(queue.Waiting, "waiting job")}."
+            );
+        }
+    }
+}

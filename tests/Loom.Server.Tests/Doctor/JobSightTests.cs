@@ -1,0 +1,165 @@
+using Loom.Server.Configuration;
+using Loom.Server.Hosting;
+using Loom.Store;
+using Loom.TestSupport;
+
+namespace Loom.Server.Tests.Doctor;
+
+/// <summary>Goal: the metrics and the doctor of a real member say what happens to its jobs.</summary>
+[TestFixture]
+[Category(Tier.Slow)]
+internal sealed class JobSightTests
+{
+    private string directory = null!;
+    private LoomStore store = null!;
+    private NodeServer server = null!;
+    private string url = null!;
+
+    [SetUp]
+    public async Task StartAsync()
+    {
+        directory = Directory.CreateTempSubdirectory("loom-jobs-seen-").FullName;
+        store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
+        url = $"http://127.0.0.1:{FreePorts.Take()}";
+        ServeSettings settings = new()
+        {
+            ListenClientUrls = [url],
+            Store = new LoomOptions { DataDirectory = directory },
+        };
+        server = await NodeServer.StartAsync(Task.FromResult<ILoomReplica>(store), settings, null);
+    }
+
+    [TearDown]
+    public async Task StopAsync()
+    {
+        await server.DisposeAsync();
+        await store.DisposeAsync();
+        Directory.Delete(directory, recursive: true);
+    }
+
+    [Test]
+    public async Task Attempts_are_counted_by_kind_and_outcome_also_when_the_handler_ends_them()
+    {
+        LoomJobs mail = new(store, "mail");
+        string[] outcomes = ["done", "done", "failed", "dead", "dead", "postponed", "lost"];
+        string[] kinds = ["Returns", "Completes", "Throws", "ThrowsLast", "GivesUp", "Postpones", "IsCancelled"];
+        foreach (string kind in kinds)
+        {
+            await mail.EnqueueAsync(default, new() { Kind = kind, MaxAttempts = kind == "ThrowsLast" ? 1 : 5 });
+        }
+
+        async Task HandleAsync(JobClaim job, CancellationToken token)
+        {
+            switch (job.Info.Kind)
+            {
+                case "Completes":
+                    await job.CompleteAsync(token);
+                    break;
+                case "Throws" or "ThrowsLast":
+                    throw new IOException("no route");
+                case "GivesUp":
+                    await job.FailAsync("no such user", retry: false, token);
+                    break;
+                case "Postpones":
+                    await job.PostponeAsync(TimeSpan.FromDays(1), token);
+                    break;
+                case "IsCancelled":
+                    await mail.CancelAsync(job.Id, CancellationToken.None);
+                    await Task.Delay(Timeout.Infinite, token);
+                    break;
+            }
+        }
+
+        await RunUntilAsync(
+            mail,
+            HandleAsync,
+            [
+                .. kinds.Zip(outcomes, (kind, outcome) =>
+                    $$"""loom_job_attempts_total{queue="mail",kind="{{kind}}",outcome="{{outcome}}"} 1"""
+                ),
+                """loom_job_duration_seconds_count{queue="mail",kind="Throws"} 1""",
+                """loom_job_wait_seconds_count{queue="mail",kind="Throws"} 1""",
+                """loom_queue_jobs{queue="mail",state="waiting"} 2""",
+                """loom_queue_jobs{queue="mail",state="done"} 2""",
+                """loom_queue_jobs{queue="mail",state="dead"} 2""",
+                """loom_queue_jobs{queue="mail",state="cancelled"} 1""",
+                """loom_queue_stalled_seconds{queue="mail"} 0""",
+            ]
+        );
+        await mail.PauseAsync();
+        await DoctorRun.UntilAsync(run => run.Names("jobs-dead", "queue-paused"), "--endpoints", url);
+    }
+
+    [Test]
+    public async Task The_wait_counts_from_the_due_time_and_a_queue_without_a_worker_is_found()
+    {
+        // Enqueued ten hours ago, and due since two hours. It is still parked, because no worker has fired its timer.
+        LoomJobs earlier = new((write, token) => store.TransactAsync(write, null, token), "mail", new TenHoursAgo());
+        await earlier.EnqueueAsync(default, new() { Delay = TimeSpan.FromHours(8) });
+        await DoctorRun.UntilAsync(run => run.Names("jobs-not-taken"), "--endpoints", url);
+
+        await RunUntilAsync(
+            new LoomJobs(store, "mail"),
+            (_, _) => Task.CompletedTask,
+            [
+                """loom_job_wait_seconds_bucket{queue="mail",kind="",le="3600"} 0""",
+                """loom_job_wait_seconds_bucket{queue="mail",kind="",le="21600"} 1""",
+                """loom_queue_stalled_seconds{queue="mail"} 0""",
+            ]
+        );
+    }
+
+    [Test]
+    public async Task The_series_are_bounded_however_many_queues_and_kinds_there_are()
+    {
+        LoomJobs many = new(store, "a");
+        await many.EnqueueManyAsync(
+            Enumerable.Range(0, 130).Select(i => (ReadOnlyMemory<byte>.Empty, (JobOptions?)new() { Kind = $"K{i}" }))
+        );
+        await Task.WhenAll(Enumerable.Range(0, 60).Select(i => new LoomJobs(store, $"q{i}").PauseAsync().AsTask()));
+        string[] lines = await RunUntilAsync(
+            many,
+            (_, _) => Task.CompletedTask,
+            ["""loom_job_attempts_total{queue="/other",kind="/other",outcome="done"} 30"""]
+        );
+        Assert.That(
+            lines.Count(line => line.StartsWith("loom_queue_paused", StringComparison.Ordinal)),
+            Is.EqualTo(50)
+        );
+    }
+
+    /// <summary>Runs a worker until /metrics has these lines, and returns all its lines.</summary>
+    private async Task<string[]> RunUntilAsync(
+        LoomJobs queue,
+        Func<JobClaim, CancellationToken, Task> handler,
+        string[] wanted
+    )
+    {
+        using HttpClient http = new();
+        using CancellationTokenSource stop = new();
+        JobWorkerOptions options = new()
+        {
+            TimeToLive = TimeSpan.FromHours(1),
+            RetryPolicy = (_, _) => TimeSpan.FromDays(1),
+        };
+        Task worker = queue.RunAsync(handler, options, stop.Token);
+        try
+        {
+            return await Wait.UntilAsync(
+                async () => (await http.GetStringAsync(new Uri(url + "/metrics"))).Split('\n'),
+                lines => !wanted.Except(lines).Any(),
+                lines => string.Join('\n', wanted.Except(lines))
+            );
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await worker;
+        }
+    }
+
+    private sealed class TenHoursAgo : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddHours(-10);
+    }
+}
