@@ -161,9 +161,16 @@ public sealed partial class LoomBuilder
     {
         int slash = key.LastIndexOf('/');
         (string? store, string queue) = (slash < 0 ? null : key[..slash], key[(slash + 1)..]);
+        QueueHandlers? own = provider.GetKeyedService<QueueHandlers>((store, queue));
         return new(StoreIn(provider, store), queue)
         {
-            KnownKinds = provider.GetKeyedService<QueueHandlers>((store, queue))?.Kinds,
+            KnownKinds = own?.Kinds,
+            QueuesOfKinds = own is not null
+                ? null
+                : provider
+                    .GetServices<QueueHandlers>()
+                    .SelectMany(other => other.Kinds ?? [], (other, kind) => (kind, other.ServiceKey))
+                    .ToLookup(one => one.kind, one => one.ServiceKey),
         };
     }
 
@@ -200,7 +207,8 @@ public sealed partial class LoomBuilder
             is not QueueHandlers handlers
         )
         {
-            Services.AddKeyedSingleton((Name, queue), handlers = new QueueHandlers(queue));
+            Services.AddKeyedSingleton((Name, queue), handlers = new QueueHandlers(queue, Name));
+            Services.AddSingleton(handlers);
             Services.AddSingleton<IHostedService>(provider => new JobWorkerService(
                 new LoomJobs(GetStore(provider), queue),
                 provider,

@@ -4,12 +4,15 @@ using Microsoft.Extensions.Logging;
 namespace Loom.Store.Hosting;
 
 /// <summary>The handlers that a host has for one queue. They share one worker.</summary>
-internal sealed class QueueHandlers(string queue)
+internal sealed class QueueHandlers(string queue, string? store = null)
 {
     /// <summary>The handler of <c>AddJobWorker</c> stands under this kind.</summary>
     public const string NoKind = "";
 
     private readonly Dictionary<string, Func<IServiceProvider, JobClaim, CancellationToken, Task>> byKind = [];
+
+    /// <summary>The key of the queue's <see cref="LoomJobs"/> among the services.</summary>
+    public string ServiceKey => store is null ? queue : $"{store}/{queue}";
 
     public JobWorkerOptions Options { get; } = new();
 

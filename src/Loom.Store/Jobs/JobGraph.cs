@@ -28,8 +28,8 @@ public sealed class JobGraph
     /// <param name="payload">What the worker gets.</param>
     /// <param name="after">The names of the steps that must be done first. They may be added later.</param>
     /// <param name="options">
-    /// All but the key. The delay counts from the end of the steps before it. Default: the priority, attempts and time
-    /// limit of the graph.
+    /// All but the key. The delay counts from the end of the steps before it. A priority, attempts or a time
+    /// limit that are not set come from the graph.
     /// </param>
     /// <returns>The name, for the <paramref name="after"/> of other steps.</returns>
     /// <exception cref="ArgumentException">The name is wrong or taken, or the options are wrong.</exception>
@@ -38,26 +38,20 @@ public sealed class JobGraph
         ReadOnlyMemory<byte> payload,
         IEnumerable<string>? after = null,
         JobOptions? options = null
-    ) => Add(name, new Step(payload, [.. (after ?? []).Distinct()], options, options is null, RunsOnFailure: false));
+    ) => Add(name, new Step(payload, [.. (after ?? []).Distinct()], options, RunsOnFailure: false));
 
     /// <summary>Sets the step that runs once when the graph has failed for good, such as a clean-up. Not after a cancel.</summary>
     /// <param name="payload">What the worker gets.</param>
     /// <param name="options">As for other steps.</param>
     /// <exception cref="ArgumentException">The graph has such a step already. Its name is <c>on-failure</c>.</exception>
     public void OnFailure(ReadOnlyMemory<byte> payload, JobOptions? options = null) =>
-        Add(FailureName, new Step(payload, [], options, options is null, RunsOnFailure: true));
+        Add(FailureName, new Step(payload, [], options, RunsOnFailure: true));
 
-    /// <summary>For a typed payload: the kind alone does not make the options the caller's. Null as name: the step for failures.</summary>
+    /// <summary>For a typed payload. Null as name: the step for failures.</summary>
     internal string AddTyped<T>(string? name, byte[] payload, IEnumerable<string>? after, JobOptions? options) =>
         Add(
             name ?? FailureName,
-            new Step(
-                payload,
-                [.. (after ?? []).Distinct()],
-                JobKindAttribute.Add<T>(options),
-                options is null,
-                name is null
-            )
+            new Step(payload, [.. (after ?? []).Distinct()], JobKindAttribute.Add<T>(options), name is null)
         );
 
     /// <summary>Parks all steps under the job that they belong to.</summary>
@@ -70,7 +64,7 @@ public sealed class JobGraph
         {
             string id = parent + JobKeys.StepSeparator + name;
             JobKeys.CheckId(id, "graph");
-            JobOptions options = step.Options ?? JobOptions.Default;
+            JobOptions options = (step.Options ?? JobOptions.Default).Within(inherited);
             JobRecord record = options.ToRecord(now) with
             {
                 IsStep = true,
@@ -80,14 +74,6 @@ public sealed class JobGraph
                 RunsOnFailure = step.RunsOnFailure,
                 Round = inherited.Round,
             };
-            record = step.Inherits
-                ? record with
-                {
-                    Priority = inherited.Priority,
-                    MaxAttempts = inherited.MaxAttempts,
-                    Timeout = inherited.Timeout,
-                }
-                : record;
             writes.Add(keys.Parked.Put(id, record.ToBytes()));
             writes.Add(step.Payload.IsEmpty ? keys.Payload.Delete(id) : keys.Payload.Put(id, step.Payload));
         }
@@ -152,11 +138,5 @@ public sealed class JobGraph
         return steps.TryAdd(name, step) ? name : throw Refused($"The graph has a step '{name}' already.");
     }
 
-    private sealed record Step(
-        ReadOnlyMemory<byte> Payload,
-        string[] After,
-        JobOptions? Options,
-        bool Inherits,
-        bool RunsOnFailure
-    );
+    private sealed record Step(ReadOnlyMemory<byte> Payload, string[] After, JobOptions? Options, bool RunsOnFailure);
 }

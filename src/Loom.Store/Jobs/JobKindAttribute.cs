@@ -14,13 +14,18 @@ public sealed class JobKindAttribute(string name) : Attribute
     public string Name => name;
 
     /// <summary>Null: the type does not say what its job is for, as text, numbers, lists and anonymous types do not.</summary>
-    internal static string? Of<T>() => Known<T>.Kind;
+    /// <exception cref="ArgumentException">The type is no payload: the compiler chose the typed call for want of another.</exception>
+    internal static string? Of<T>() =>
+        Known<T>.Mistake is { } mistake ? throw new ArgumentException(mistake) : Known<T>.Kind;
 
     /// <summary>The options, with the kind of the type unless they name one.</summary>
-    internal static JobOptions? Add<T>(JobOptions? options) =>
-        options is null ? Known<T>.Options
-        : options.Kind is null ? options with { Kind = Of<T>() }
-        : options;
+    internal static JobOptions? Add<T>(JobOptions? options)
+    {
+        string? kind = Of<T>();
+        return options is null ? Known<T>.Options
+            : options.Kind is null ? options with { Kind = kind }
+            : options;
+    }
 
     private static class Known<T>
     {
@@ -28,6 +33,13 @@ public sealed class JobKindAttribute(string name) : Attribute
             ?? (IsOwn(typeof(T)) ? typeof(T).Name : null);
 
         public static readonly JobOptions Options = new() { Kind = Kind };
+
+        public static readonly string? Mistake =
+            typeof(T) == typeof(JobGraph)
+                ? "A JobGraph is no payload. Nothing was written. Enqueue each graph by itself. For a schedule or a step, let its handler call AddSteps."
+            : typeof(T).GenericTypeArguments is [_, var second] && second == typeof(JobOptions)
+                ? "A pair with JobOptions is no payload. Nothing was written. Call EnqueueManyAsync(payloads, payload => options)."
+            : null;
 
         private static bool IsOwn(Type type) =>
             type is { IsGenericType: false, IsArray: false, Name: not ['<', ..] }

@@ -10,6 +10,10 @@ public sealed record JobOptions
 
     private static long sequence;
 
+    // Null: not set, so a step takes the value of its graph.
+    private readonly int? priority;
+    private readonly int? maxAttempts;
+
     internal static JobOptions Default { get; } = new();
 
     /// <summary>
@@ -53,14 +57,31 @@ public sealed record JobOptions
     public TimeSpan Delay { get; init; }
 
     /// <summary>Among the jobs that are due, a higher priority goes first. Default 0.</summary>
-    public int Priority { get; init; }
+    public int Priority
+    {
+        get => priority ?? 0;
+        init => priority = value;
+    }
 
     /// <summary>
     /// How often the job is begun before it is put aside as <see cref="JobState.Dead"/>. An attempt whose worker died
     /// counts, because the job may be what killed it. An attempt that a stopping worker gave back does not.
     /// Default 30, which lasts more than a day with the default delays.
     /// </summary>
-    public int MaxAttempts { get; init; } = 30;
+    public int MaxAttempts
+    {
+        get => maxAttempts ?? 30;
+        init => maxAttempts = value;
+    }
+
+    /// <summary>The options of a step: what the caller has not set comes from its graph.</summary>
+    internal JobOptions Within(JobRecord graph) =>
+        this with
+        {
+            Priority = priority ?? graph.Priority,
+            MaxAttempts = maxAttempts ?? graph.MaxAttempts,
+            Timeout = Timeout ?? graph.Timeout,
+        };
 
     /// <summary>The record of a new job. A job without a delay is due on every clock, however far the clocks are apart.</summary>
     internal JobRecord ToRecord(DateTimeOffset now)

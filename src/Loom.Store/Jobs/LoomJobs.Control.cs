@@ -114,7 +114,14 @@ public sealed partial class LoomJobs
     /// <returns>How many were removed. After a change of leader, it may have removed more than it says.</returns>
     public async ValueTask<long> PurgeAsync(JobState state, CancellationToken cancellationToken = default)
     {
-        ArgumentOutOfRangeException.ThrowIfEqual(state, JobState.Running);
+        if (state == JobState.Running)
+        {
+            throw new ArgumentOutOfRangeException(
+                nameof(state),
+                "Running jobs cannot be purged. Nothing was removed. Cancel them first."
+            );
+        }
+
         long removed = 0;
         List<Transaction> some = [];
         await foreach (

@@ -65,7 +65,7 @@ public sealed partial class LoomJobs
     public ValueTask<EnqueueResult> EnqueueAsync(JobGraph graph, CancellationToken cancellationToken) =>
         EnqueueAsync(graph, options: null, cancellationToken);
 
-    /// <summary>Enqueues many jobs in one transaction: all or none. With the default limits, some 4,000 small ones fit.</summary>
+    /// <summary>Enqueues many jobs in one transaction: all or none. With the default limits, some 3,000 small ones fit.</summary>
     /// <param name="jobs">Each with its options, or null for the defaults. A job whose key is taken is left out.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>Their ids, in order.</returns>
@@ -77,9 +77,21 @@ public sealed partial class LoomJobs
     {
         ArgumentNullException.ThrowIfNull(jobs);
         (string Id, Transaction Enqueue)[] all = [.. jobs.Select(job => NewJob(job.Payload, job.Options))];
-        if (all.Length > 0)
+        try
         {
-            await run(JobBatches.Together(all.Select(job => job.Enqueue)), cancellationToken).ConfigureAwait(false);
+            if (all.Length > 0)
+            {
+                await run(JobBatches.Together(all.Select(job => job.Enqueue)), cancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (LoomException refusal) when (JobBatches.IsTooLarge(refusal) && all.Length > 1)
+        {
+            throw new LoomException(
+                refusal.Code,
+                $"{all.Length} jobs do not fit into one transaction. None was enqueued. Make several calls, for example with Chunk(1000). The inner exception names the limit.",
+                refusal.Outcome,
+                refusal
+            );
         }
 
         return [.. all.Select(job => job.Id)];
@@ -138,6 +150,14 @@ public sealed partial class LoomJobs
 
     private void RequireKnown(string? kind)
     {
+        if (kind is not null && QueuesOfKinds?[kind].FirstOrDefault() is { } other)
+        {
+            throw new ArgumentException(
+                $"This host handles the kind '{kind}' in the queue {other}, and this is the queue {Name}. Nothing was written. "
+                    + $"Ask for [FromKeyedServices(\"{other}\")] LoomJobs. If other servers handle it in {Name}, enqueue through new LoomJobs(store, queue)."
+            );
+        }
+
         if (KnownKinds?.Contains(kind ?? "") == false)
         {
             throw new ArgumentException(

@@ -19,7 +19,7 @@ public sealed partial class LoomJobs
     /// <param name="options">Time zone, catching up, priority and attempts.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     /// <returns>The schedule as it is stored.</returns>
-    /// <exception cref="ArgumentException">The expression or the time zone is wrong, or it never falls due.</exception>
+    /// <exception cref="ArgumentException">The expression or the time zone is wrong, it never falls due, or it has both a day of the month and a day of the week.</exception>
     public async ValueTask<JobSchedule> ScheduleAsync(
         string name,
         string cron,

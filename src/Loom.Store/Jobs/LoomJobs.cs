@@ -49,6 +49,9 @@ public sealed partial class LoomJobs
     /// <summary>The kinds that this host has handlers for. Others are refused. Null: all are taken.</summary>
     internal IReadOnlyCollection<string>? KnownKinds { get; init; }
 
+    /// <summary>For a queue without handlers in this host: the other queues that have one, by kind. Those kinds are refused.</summary>
+    internal ILookup<string, string>? QueuesOfKinds { get; init; }
+
     internal TimeProvider Time => time;
 
     internal JobKeys Keys { get; }

@@ -43,7 +43,9 @@ internal static class Timetable
         ArgumentNullException.ThrowIfNull(cron);
         options ??= new JobScheduleOptions();
         options.ForJobs().Check();
-        return Next(cron, options.TimeZone, now) is { } first
+        DateTimeOffset? next = Next(cron, options.TimeZone, now);
+        RequireOneKindOfDay(cron);
+        return next is { } first
             ? new JobSchedule(name, cron, first, payload, options)
             : throw new ArgumentException(
                 $"The cron expression '{cron}' never falls due. Nothing was written.",
@@ -96,6 +98,22 @@ internal static class Timetable
         }
 
         return new Transaction([ModRevision(key) == modRevision], fire, []);
+    }
+
+    /// <summary>Cronos wants both days to match, and crontab either. A schedule that is stored already goes on.</summary>
+    private static void RequireOneKindOfDay(string cron)
+    {
+        if (
+            cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            is [.., [not ('*' or '?'), ..], _, [not ('*' or '?'), ..]]
+        )
+        {
+            throw new ArgumentException(
+                $"The cron expression '{cron}' has a day of the month and a day of the week, which can mean both or either. Nothing was written. "
+                    + "For either, add two schedules. For the first Monday of a month, write '0 9 * * MON#1'. Otherwise check one of the days in the handler.",
+                nameof(cron)
+            );
+        }
     }
 
     private static DateTimeOffset? Next(string cron, string zone, DateTimeOffset after)

@@ -66,16 +66,25 @@ public static partial class TypedJobExtensions
         CancellationToken cancellationToken = default
     ) => ResultAsync(Checked(job), step, PlainValues.OfJob(type), cancellationToken);
 
-    /// <summary>The job's result. The default of the type if the job is not done, or has set none.</summary>
+    /// <summary>The job's result. The default of the type if it has set none.</summary>
+    /// <exception cref="InvalidOperationException">The job is not done. The message has its state and its last error.</exception>
     /// <exception cref="LoomException">The result is no value of this type.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
-    public static T? GetResult<T>(this JobDetails job) =>
-        Checked(job).Result.IsEmpty ? default : PlainValues.OfJob<T>().Read(job.Info.Id, job.Result);
+    public static T? GetResult<T>(this JobDetails job) => Result(Checked(job), PlainValues.OfJob<T>());
 
-    /// <summary>The job's result. The default of the type if the job is not done, or has set none.</summary>
+    /// <summary>The job's result. The default of the type if it has set none.</summary>
+    /// <exception cref="InvalidOperationException">The job is not done. The message has its state and its last error.</exception>
     /// <exception cref="LoomException">The result is no value of this type.</exception>
     public static T? GetResult<T>(this JobDetails job, JsonTypeInfo<T> type) =>
-        Checked(job).Result.IsEmpty ? default : PlainValues.OfJob(type).Read(job.Info.Id, job.Result);
+        Result(Checked(job), PlainValues.OfJob(type));
+
+    private static T? Result<T>(JobDetails job, ILoomSerializer<T> serializer) =>
+        job.Info.State != JobState.Done
+            ? throw new InvalidOperationException(
+                $"The job {job.Info.Id} has no result: its state is {job.Info.State}. Check Info.State first. Last error: {job.Info.Error ?? "none"}"
+            )
+        : job.Result.IsEmpty ? default
+        : serializer.Read(job.Info.Id, job.Result);
 
     private static async ValueTask<T?> ResultAsync<T>(
         JobClaim job,

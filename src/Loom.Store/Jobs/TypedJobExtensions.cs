@@ -65,7 +65,7 @@ public static partial class TypedJobExtensions
 
     /// <summary>Enqueues many jobs in one transaction: all or none. Returns their ids, in order.</summary>
     /// <param name="queue">The queue.</param>
-    /// <param name="payloads">With the default limits, some 4,000 small ones fit.</param>
+    /// <param name="payloads">With the default limits, some 3,000 small ones fit.</param>
     /// <param name="options">Gives the options of each job. Default: the defaults.</param>
     /// <param name="cancellationToken">Stops the waiting, not the write.</param>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -111,6 +111,16 @@ public static partial class TypedJobExtensions
 
     /// <inheritdoc cref="GetPayload{T}(JobClaim)"/>
     public static T GetPayload<T>(this JobClaim job, JsonTypeInfo<T> type) =>
+        Payload(Checked(job), PlainValues.OfJob(type));
+
+    /// <summary>The payload of a job that was read, for example of a dead one.</summary>
+    /// <exception cref="LoomException">The payload is no value of this type, or the job is of another kind.</exception>
+    /// <exception cref="InvalidOperationException">The job is done, and its payload is deleted.</exception>
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    public static T GetPayload<T>(this JobDetails job) => Payload(Checked(job), PlainValues.OfJob<T>());
+
+    /// <inheritdoc cref="GetPayload{T}(JobDetails)"/>
+    public static T GetPayload<T>(this JobDetails job, JsonTypeInfo<T> type) =>
         Payload(Checked(job), PlainValues.OfJob(type));
 
     /// <summary>The job's last progress. The default of the type if none was saved.</summary>
@@ -210,13 +220,32 @@ public static partial class TypedJobExtensions
                 token
             );
 
-    private static T Payload<T>(JobClaim job, ILoomSerializer<T> serializer) =>
-        (job.Held.Record.Kind, JobKindAttribute.Of<T>()) is ({ } stored, { } asked) && stored != asked
-            ? throw new LoomException(
-                LoomErrorCode.UnreadableRecord,
-                $"The job {job.Id} is of the kind '{stored}', and {typeof(T).Name} is of the kind '{asked}'. Nothing was applied. If the type was renamed, give it [JobKind(\"{stored}\")]."
+    private static T Payload<T>(JobClaim job, ILoomSerializer<T> serializer)
+    {
+        RequireKind<T>(job.Id, job.Held.Record.Kind);
+        return serializer.Read(job.Held.Keys.Payload.Text(job.Id), job.Payload);
+    }
+
+    private static T Payload<T>(JobDetails job, ILoomSerializer<T> serializer)
+    {
+        RequireKind<T>(job.Info.Id, job.Info.Kind);
+        return job is { Info.State: JobState.Done, Payload.IsEmpty: true }
+            ? throw new InvalidOperationException(
+                $"The job {job.Info.Id} is done, so its payload is deleted. Keep what you need with SetResult."
             )
-            : serializer.Read(job.Held.Keys.Payload.Text(job.Id), job.Payload);
+            : serializer.Read(job.Info.Id, job.Payload);
+    }
+
+    private static void RequireKind<T>(string id, string? stored)
+    {
+        if (stored is not null && JobKindAttribute.Of<T>() is { } asked && stored != asked)
+        {
+            throw new LoomException(
+                LoomErrorCode.UnreadableRecord,
+                $"The job {id} is of the kind '{stored}', and {typeof(T).Name} is of the kind '{asked}'. Nothing was applied. If the type was renamed, give it [JobKind(\"{stored}\")]."
+            );
+        }
+    }
 
     private static T? Progress<T>(JobClaim job, ILoomSerializer<T> serializer) =>
         job.Progress.IsEmpty ? default : serializer.Read(job.Held.Keys.Progress.Text(job.Id), job.Progress);

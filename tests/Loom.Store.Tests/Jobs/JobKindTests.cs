@@ -61,6 +61,24 @@ internal sealed class JobKindTests
     }
 
     [Test]
+    public async Task An_injected_queue_refuses_a_kind_that_its_host_handles_in_another_queue()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom =>
+            loom.AddJobHandler<Creator>("vms").AddJobWorker<Untyped>("all")
+        );
+
+        Assert.That(
+            () => host.Services.GetRequiredService<LoomJobs>().EnqueueAsync(new CreateVm("a")),
+            Throws.ArgumentException.With.Message.Contain("[FromKeyedServices(\"vms\")]")
+        );
+        Assert.That(Keys(test.Store), Is.Empty);
+
+        await host.Services.GetRequiredKeyedService<LoomJobs>("all").EnqueueAsync(new CreateVm("a"));
+        await host.StopAsync();
+    }
+
+    [Test]
     public async Task A_payload_is_not_read_as_another_kind()
     {
         await using RunningQueue queue = new();
