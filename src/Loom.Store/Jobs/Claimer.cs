@@ -120,14 +120,18 @@ internal sealed class Claimer(WorkerParts worker)
         [
             .. jobs.Zip(own)
                 .Where(one => one.Second.Succeeded)
-                .Select(one => Hold(one.First.Job.Id, one.First.Record, one.Second.Results)),
+                .Select(one => Hold(one.First.Job, one.First.Record, one.Second.Results)),
         ];
 
-        JobClaim Hold(string id, JobRecord record, IReadOnlyList<OperationResult> read)
+        JobClaim Hold(OpenJob job, JobRecord record, IReadOnlyList<OperationResult> read)
         {
+            (string id, JobRecord waited) = (job.Id, job.Record);
             Revision revision = isUnclear ? JobReads.PairOf(read[2])!.CreateRevision : result.Revision;
             return new JobClaim(
-                new HeldJob(worker, id, record, lease, new FencingToken(epoch, revision, keys.Claim[id])),
+                new HeldJob(worker, id, record, lease, new FencingToken(epoch, revision, keys.Claim[id]))
+                {
+                    DueAt = waited.DueAt ?? (waited is { IsStep: false, Worker: null } ? waited.CreatedAt : null),
+                },
                 JobReads.PairOf(read[0])?.Value ?? default,
                 JobReads.PairOf(read[1])?.Value ?? default
             );

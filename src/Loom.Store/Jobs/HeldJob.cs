@@ -44,6 +44,12 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public JobRecord Record { get; }
 
+    /// <summary>Since when the job could have run. Null: unknown, as for a step without a delay or after a takeover.</summary>
+    public DateTimeOffset? DueAt { get; init; }
+
+    /// <summary>How the holder has ended the claim, in the words of the metrics. Null: it has not.</summary>
+    public string? Outcome { get; private set; }
+
     public FencedStore Fenced { get; }
 
     public CancellationToken Lost => lost.Token;
@@ -54,7 +60,7 @@ internal sealed class HeldJob : IAsyncDisposable
     public bool TriedToEnd { get; set; }
 
     public ValueTask<TransactionResult> CompleteAsync(Transaction own, CancellationToken token) =>
-        EndAsync(() => FinishAsync(own, token));
+        EndAsync("done", () => FinishAsync(own, token));
 
     /// <summary>What the completion stores for the steps after this job, and for callers that await it.</summary>
     public ReadOnlyMemory<byte> Result { get; set; }
@@ -77,7 +83,7 @@ internal sealed class HeldJob : IAsyncDisposable
         }
 
         JobRecord dead = failed.Ended(JobState.Dead, now);
-        await EndAsync(() => LeaveAsync(JobWrites.PutAside(Keys, Id, dead), token)).ConfigureAwait(false);
+        await EndAsync("dead", () => LeaveAsync(JobWrites.PutAside(Keys, Id, dead), token)).ConfigureAwait(false);
         await worker.DiedAsync(Id, dead, token).ConfigureAwait(false);
     }
 
@@ -86,7 +92,8 @@ internal sealed class HeldJob : IAsyncDisposable
     {
         DateTimeOffset now = worker.Store.Time.GetUtcNow();
         Operation[] writes = JobWrites.Wait(Keys, Id, record.WaitingUntil(now + delay), now);
-        await EndAsync(() => LeaveAsync(writes, token)).ConfigureAwait(false);
+        await EndAsync(record.Attempts < Record.Attempts ? "postponed" : "failed", () => LeaveAsync(writes, token))
+            .ConfigureAwait(false);
     }
 
     /// <summary>J3: whatever fails here, the claim does not outlive its holder under a lease that is renewed.</summary>
@@ -115,7 +122,7 @@ internal sealed class HeldJob : IAsyncDisposable
         _ = lost.CancelAsync();
     }
 
-    private async ValueTask<TransactionResult> EndAsync(Func<ValueTask<TransactionResult>> write)
+    private async ValueTask<TransactionResult> EndAsync(string outcome, Func<ValueTask<TransactionResult>> write)
     {
         lock (gate)
         {
@@ -143,6 +150,7 @@ internal sealed class HeldJob : IAsyncDisposable
         {
             lock (gate)
             {
+                Outcome = result is { Succeeded: true } ? outcome : null;
                 phase = phase == Phase.Ending && result is not { Succeeded: true } ? Phase.Held : Phase.Ended;
                 TellIfGone();
             }

@@ -113,7 +113,7 @@ internal sealed class JobRunner(
         await using (job.ConfigureAwait(false))
         {
             stop.ThrowIfCancellationRequested();
-            AttemptMeasurement? measurement = await AttemptMeasurement.BeginAsync(job).ConfigureAwait(false);
+            AttemptMeasurement? measurement = AttemptMeasurement.Begin(job.Held);
             Exception? exception = await attempt.RunAsync(handler).ConfigureAwait(false);
             measurement?.HandlerEnded();
             if (exception is null)
@@ -122,10 +122,7 @@ internal sealed class JobRunner(
             }
 
             await SettleAsync(job, exception, stop).ConfigureAwait(false);
-            if (measurement is not null)
-            {
-                await measurement.EndAsync().ConfigureAwait(false);
-            }
+            measurement?.End();
         }
 
         // A handler that ignores its time limit keeps its place, so that such handlers cannot pile up without a bound.

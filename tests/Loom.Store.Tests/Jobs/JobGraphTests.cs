@@ -1,4 +1,3 @@
-using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Jobs.JobTesting;
 

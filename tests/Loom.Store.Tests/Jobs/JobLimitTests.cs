@@ -1,6 +1,5 @@
 using Loom.TestSupport;
 using NUnit.Framework;
-using static Loom.Store.Tests.Jobs.JobTesting;
 
 namespace Loom.Store.Tests.Jobs;
 
