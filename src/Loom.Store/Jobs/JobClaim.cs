@@ -177,7 +177,8 @@ public sealed class JobClaim : IAsyncDisposable
     /// <summary>The result of another step. Empty: it has set none.</summary>
     /// <param name="step">The name of a step that was added together with this one. For a step of that one: <c>name/:other</c>.</param>
     /// <param name="cancellationToken">Stops the reading.</param>
-    /// <returns>Null: that step is not done. A step that this one waits for is always done.</returns>
+    /// <returns>Null: this is the step for failures, and that step is not done.</returns>
+    /// <exception cref="InvalidOperationException">That step is not done, because this one does not wait for it.</exception>
     /// <exception cref="ArgumentException">This job is no step, or its graph has no such step.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> GetResultAsync(
         string step,
@@ -193,7 +194,10 @@ public sealed class JobClaim : IAsyncDisposable
         return other is null
                 ? throw new ArgumentException($"The job {Id} has no step '{step}' beside it.", nameof(step))
             : other.Info.State == JobState.Done ? other.Result
-            : default(ReadOnlyMemory<byte>?);
+            : Held.Record.RunsOnFailure ? default(ReadOnlyMemory<byte>?)
+            : throw new InvalidOperationException(
+                $"The step '{step}' is not done, so it has no result yet. Name it among the steps that {Id} waits for."
+            );
     }
 
     /// <summary>Gives the job back unless it has ended. Never throws; without a quorum it waits for the lease's end.</summary>

@@ -48,7 +48,8 @@ public static partial class TypedJobExtensions
     public static void SetResult<T>(this JobClaim job, T result, JsonTypeInfo<T> type) =>
         Checked(job).SetResult(PlainValues.OfJob(type).Write(result));
 
-    /// <summary>The result of another step. The default of the type if that step is not done, or has set none.</summary>
+    /// <summary>The result of another step. The default of the type if it has set none, or this is the step for failures and it is not done.</summary>
+    /// <exception cref="InvalidOperationException">That step is not done, because this one does not wait for it.</exception>
     /// <exception cref="ArgumentException">This job is no step, or its graph has no such step.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
     public static ValueTask<T?> GetResultAsync<T>(
@@ -57,7 +58,8 @@ public static partial class TypedJobExtensions
         CancellationToken cancellationToken = default
     ) => ResultAsync(Checked(job), step, PlainValues.OfJob<T>(), cancellationToken);
 
-    /// <summary>The result of another step. The default of the type if that step is not done, or has set none.</summary>
+    /// <summary>The result of another step. The default of the type if it has set none, or this is the step for failures and it is not done.</summary>
+    /// <exception cref="InvalidOperationException">That step is not done, because this one does not wait for it.</exception>
     /// <exception cref="ArgumentException">This job is no step, or its graph has no such step.</exception>
     public static ValueTask<T?> GetResultAsync<T>(
         this JobClaim job,

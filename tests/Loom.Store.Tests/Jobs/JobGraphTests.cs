@@ -66,6 +66,18 @@ internal sealed class JobGraphTests
     }
 
     [Test]
+    public async Task Only_the_step_for_failures_reads_a_step_that_is_not_done()
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = async (job, token) => job.SetResult(1 + await job.GetResultAsync<int>("d", token));
+        await queue.Jobs.EnqueueAsync(Diamond(), Once);
+        await queue.Test.RunJobsAsync();
+
+        Assert.That((await queue.Jobs.InfoAsync("g")).Error, Does.Contain("The step 'd' is not done"));
+        Assert.That((await queue.Jobs.GetAsync("g/:on-failure"))!.GetResult<int>(), Is.EqualTo(1));
+    }
+
+    [Test]
     public async Task A_cancelled_graph_fences_its_steps_runs_no_step_for_failures_and_frees_its_key()
     {
         await using RunningQueue queue = new();
