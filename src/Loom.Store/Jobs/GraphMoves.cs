@@ -29,6 +29,9 @@ internal sealed class GraphMoves(JobKeys keys, StoredJob graph, List<StoredJob> 
     private static bool HasFailed(StoredJob step) =>
         step is { State: JobState.Dead or JobState.Cancelled, Record.RunsOnFailure: false };
 
+    /// <summary>The step waits only for its own timer.</summary>
+    private bool IsDelayed(StoredJob step) => step.IsParked && step.Record.DueAt > now;
+
     private bool IsRetried(StoredJob step) =>
         !step.IsOpen && step.Record.Round < round && (step.State != JobState.Done || step.Record.RunsOnFailure);
 
@@ -56,6 +59,7 @@ internal sealed class GraphMoves(JobKeys keys, StoredJob graph, List<StoredJob> 
 
         IEnumerable<StoredJob> free = steps.Where(step =>
             step is { IsParked: true, Record.RunsOnFailure: false }
+            && !IsDelayed(step)
             && !(step.Record.After ?? []).Any(name => unfinished.Contains(JobKeys.SiblingOf(step.Id, name)))
         );
         return (Each(free, Release) ?? JobMoves.None) with { IsLast = true };
@@ -72,7 +76,7 @@ internal sealed class GraphMoves(JobKeys keys, StoredJob graph, List<StoredJob> 
             return cancels;
         }
 
-        if (steps.Exists(step => step is { IsOpen: true, IsParked: false }))
+        if (steps.Exists(step => step is { IsOpen: true, IsParked: false } || IsDelayed(step)))
         {
             return JobMoves.None;
         }
@@ -97,12 +101,18 @@ internal sealed class GraphMoves(JobKeys keys, StoredJob graph, List<StoredJob> 
             IsLast: false
         );
 
-    private Operation[] Release(StoredJob step) =>
-        JobWrites.Release(
-            keys,
-            step.Id,
-            step.Record.WaitingUntil(step.Record.Delay > TimeSpan.Zero ? now + step.Record.Delay : null)
-        );
+    /// <summary>A delayed step with a concurrency key must not enter its order early, so it stays parked until it is due.</summary>
+    private Operation[] Release(StoredJob step)
+    {
+        bool isDelayed = step.Record.Delay > TimeSpan.Zero && step.Record.DueAt is null;
+        JobRecord record = step.Record.WaitingUntil(isDelayed ? now + step.Record.Delay : null) with
+        {
+            Turn = graph.ParkedSince,
+        };
+        return isDelayed && record.ConcurrencyKey is not null
+            ? JobWrites.Park(keys, step.Id, record, now)
+            : JobWrites.Release(keys, step.Id, record);
+    }
 
     private Operation[] Cancel(StoredJob step) =>
         JobWrites.End(keys, step.Id, step.Record.Ended(JobState.Cancelled, now) with { Round = round });

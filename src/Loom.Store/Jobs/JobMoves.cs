@@ -7,6 +7,9 @@ internal sealed record JobMoves(IReadOnlyList<Transaction> Writes, bool IsLast =
 {
     public static JobMoves None { get; } = new([]);
 
+    /// <summary>A store without space takes these writes.</summary>
+    public bool OnlyDeletes => Writes.All(write => write.Success.All(one => one is DeleteOperation));
+
     /// <summary>Releases a parked job, moves a graph on, or forgets a job that has expired (J6).</summary>
     public static JobMoves Of(
         JobKeys keys,
@@ -35,7 +38,11 @@ internal sealed record JobMoves(IReadOnlyList<Transaction> Writes, bool IsLast =
                 keys.Ended.Put(id, ended.ToBytes()),
                 JobWrites.Timer(keys, id, ended, ended.ExpiresAt.Value),
             ];
-            return new([When(job, ended.ExpiresAt > now ? keep : Forget(keys, job))]);
+
+            // Another job may take the key of a graph before this write. Then the timer must still find the old steps.
+            return job.Record.ExpiresAt > now
+                ? None
+                : new([When(job, ended.ExpiresAt > now ? keep : Forget(keys, job))], IsLast: !job.Record.IsGraph);
         }
 
         // The write that parks a job sets its timer. So a timer that comes too early is that of an earlier job with this key.

@@ -70,6 +70,12 @@ internal sealed record JobRecord
     /// <summary>Of a step: it counts from the end of the steps that it waits for.</summary>
     public TimeSpan Delay { get; init; }
 
+    /// <summary>
+    /// Of a released step: the revision from which its age counts, which is its graph's. So a backlog of graphs ends one
+    /// by one, and does not fill the quota with graphs that are half done (J5).
+    /// </summary>
+    public long Turn { get; init; }
+
     /// <summary>This step runs only when its graph has failed.</summary>
     public bool RunsOnFailure { get; init; }
 

@@ -10,6 +10,8 @@ internal sealed class JobTimers(WorkerParts worker)
     private readonly JobKeys keys = worker.Keys;
     private readonly TransactionRunner local = (read, token) =>
         worker.Store.TransactAsync(read, ReadConsistency.Local, token);
+    private readonly TransactionRunner write = (moves, token) => worker.Store.TransactAsync(moves, null, token);
+    private bool wasRefused;
 
     /// <summary>Returns when to look again, unless a timer is set before.</summary>
     public async Task<DateTimeOffset?> FireDueAsync(DateTimeOffset now, CancellationToken stop)
@@ -23,7 +25,18 @@ internal sealed class JobTimers(WorkerParts worker)
         DateTimeOffset? next = first;
         try
         {
-            next = await FireAsync(first, now, stop).ConfigureAwait(false);
+            if (wasRefused)
+            {
+                await FireEachAsync(first, now, stop).ConfigureAwait(false);
+                wasRefused = false;
+            }
+
+            next = await FireTogetherAsync(first, now, stop).ConfigureAwait(false);
+        }
+        catch (LoomException refusal) when (!QueueView.IsMendedByReading(refusal))
+        {
+            wasRefused = true;
+            throw;
         }
         finally
         {
@@ -34,43 +47,103 @@ internal sealed class JobTimers(WorkerParts worker)
     }
 
     /// <summary>Returns the time of the first timer that is left.</summary>
-    private async Task<DateTimeOffset?> FireAsync(DateTimeOffset first, DateTimeOffset now, CancellationToken stop)
+    private async Task<DateTimeOffset?> FireTogetherAsync(
+        DateTimeOffset first,
+        DateTimeOffset now,
+        CancellationToken stop
+    )
     {
-        // The timers before the jobs: so each job is at least as new as the timers that are deleted for it.
-        RangeQuery query = new(keys.Timer.All with { Start = keys.TimerAt(first, "") }) { Limit = MostAtOnce };
-        RangeResult page = await JobReads.RangeAsync(local, query, stop).ConfigureAwait(false);
+        RangeResult page = await PageAsync(keys.TimerAt(first, ""), stop).ConfigureAwait(false);
         Timer[] timers = [.. page.Pairs.Select(Read)];
         DateTimeOffset? next = timers.FirstOrDefault(one => one.Time > now)?.Time ?? (page.More ? first : null);
-
-        JobReads reads = new(local, keys);
         List<Transaction> writes = [];
-        foreach (IGrouping<string, Timer> job in timers.Where(one => one.Time <= now).GroupBy(one => one.Id))
+        foreach (IGrouping<string, Timer> job in DueByJob(timers, now))
         {
-            JobMoves moves =
-                job.Key.Length == 0
-                    ? JobMoves.None
-                    : JobMoves.Of(
-                        keys,
-                        job.Key,
-                        await reads.GraphAsync(job.Key, stop).ConfigureAwait(false),
-                        worker.Options,
-                        now
-                    );
+            JobMoves moves = await MovesAsync(job, now, stop).ConfigureAwait(false);
             writes.AddRange(moves.Writes);
-            if (moves.IsLast)
-            {
-                writes.AddRange(job.Select(one => one.Delete));
-            }
-            else
-            {
-                next = first;
-            }
+            next = moves.IsLast ? next : first;
         }
 
-        await JobBatches
-            .RunAsync((write, token) => worker.Store.TransactAsync(write, null, token), writes, stop)
-            .ConfigureAwait(false);
+        await JobBatches.RunAsync(write, writes, stop).ConfigureAwait(false);
         return next;
+    }
+
+    /// <summary>
+    /// A job that the store refuses must not hold up the others. Above all, a full store must still forget the jobs that
+    /// have expired (J5). Throws the last refusal after all timers that are due.
+    /// </summary>
+    private async Task FireEachAsync(DateTimeOffset first, DateTimeOffset now, CancellationToken stop)
+    {
+        LoomException? refused = null;
+        for (byte[]? from = keys.TimerAt(first, ""); from is not null; )
+        {
+            RangeResult page = await PageAsync(from, stop).ConfigureAwait(false);
+            Timer[] timers = [.. page.Pairs.Select(Read)];
+            foreach (IGrouping<string, Timer> job in DueByJob(timers, now))
+            {
+                try
+                {
+                    await FireOneAsync(job, refused?.Code == LoomErrorCode.NoSpace, now, stop).ConfigureAwait(false);
+                }
+                catch (LoomException refusal) when (!QueueView.IsMendedByReading(refusal))
+                {
+                    refused = refusal;
+                }
+            }
+
+            from = page.More && timers[^1].Time <= now ? JobReads.After(page.Pairs[^1].Key) : null;
+        }
+
+        if (refused is not null)
+        {
+            throw refused;
+        }
+    }
+
+    private async Task FireOneAsync(
+        IGrouping<string, Timer> job,
+        bool isFull,
+        DateTimeOffset now,
+        CancellationToken stop
+    )
+    {
+        JobMoves moves;
+        do
+        {
+            moves = await MovesAsync(job, now, stop).ConfigureAwait(false);
+            if (isFull && !moves.OnlyDeletes)
+            {
+                return;
+            }
+
+            await JobBatches.RunAsync(write, moves.Writes, stop).ConfigureAwait(false);
+        } while (!moves.IsLast);
+    }
+
+    private static IEnumerable<IGrouping<string, Timer>> DueByJob(Timer[] timers, DateTimeOffset now) =>
+        timers.Where(one => one.Time <= now).GroupBy(one => one.Id);
+
+    private ValueTask<RangeResult> PageAsync(byte[] from, CancellationToken stop) =>
+        JobReads.RangeAsync(local, new(keys.Timer.All with { Start = from }) { Limit = MostAtOnce }, stop);
+
+    /// <summary>The job is read after its timers, so it is at least as new as the timers that are deleted for it.</summary>
+    private async ValueTask<JobMoves> MovesAsync(
+        IGrouping<string, Timer> job,
+        DateTimeOffset now,
+        CancellationToken stop
+    )
+    {
+        JobMoves moves =
+            job.Key.Length == 0
+                ? JobMoves.None
+                : JobMoves.Of(
+                    keys,
+                    job.Key,
+                    await new JobReads(local, keys).GraphAsync(job.Key, stop).ConfigureAwait(false),
+                    worker.Options,
+                    now
+                );
+        return moves.IsLast ? new([.. moves.Writes, .. job.Select(one => one.Delete)]) : moves;
     }
 
     /// <summary>A key that no queue wrote is due, and is of no job.</summary>

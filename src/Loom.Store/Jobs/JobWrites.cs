@@ -35,14 +35,7 @@ internal static class JobWrites
                 CreateRevision(keys.Open.StepsOf(id)) == 0,
                 CreateRevision(keys.Parked.StepsOf(id)) == 0,
             ],
-            [
-                .. Clear(keys, id, payload),
-                keys.DoneGraph.Delete(id),
-                // A put would keep the old job's place, which may be ahead of a job of its concurrency key that runs (J8).
-                .. IsParkedAtFirst(record) || record.ConcurrencyKey is not null
-                    ? (Operation[])[keys.Open.Delete(id), .. Park(keys, id, record, record.CreatedAt)]
-                    : Release(keys, id, record),
-            ],
+            [.. Clear(keys, id, payload), keys.DoneGraph.Delete(id), .. TakePlace(keys, id, record)],
             []
         );
 
@@ -106,11 +99,12 @@ internal static class JobWrites
             },
         ];
 
-    /// <summary>All of a step stays as long as its graph: a step for failures may run again.</summary>
+    /// <summary>Record and result stay as long as the graph. A step for failures may run again, so it keeps its payload.</summary>
     public static Operation[] FinishStep(JobKeys keys, string id, JobRecord record, ReadOnlyMemory<byte> result) =>
         [
             keys.Claim.Delete(id),
             keys.Open.Delete(id),
+            .. record.RunsOnFailure ? [] : (Operation[])[keys.Payload.Delete(id)],
             Result(keys, id, result, lease: 0),
             keys.Ended.Put(id, record.ToBytes()),
             Timer(keys, id, record, record.EndedAt!.Value - Skew),
@@ -155,6 +149,17 @@ internal static class JobWrites
 
     private static Operation[] Add(JobKeys keys, string id, JobRecord record) =>
         IsParkedAtFirst(record) ? Park(keys, id, record, record.CreatedAt) : [keys.Open.Put(id, record.ToBytes())];
+
+    private static Operation[] TakePlace(JobKeys keys, string id, JobRecord record)
+    {
+        Operation[] park = [keys.Open.Delete(id), .. Park(keys, id, record, record.CreatedAt)];
+        Operation[] release = Release(keys, id, record);
+
+        // A put would keep the old job's place, which may be ahead of a job of its concurrency key that runs (J8).
+        return IsParkedAtFirst(record) ? park
+            : record.ConcurrencyKey is null ? release
+            : [new NestedOperation(new([Missing(keys.Open[id])], release, park))];
+    }
 
     private static Operation[] Clear(JobKeys keys, string id, ReadOnlyMemory<byte> payload) =>
         [

@@ -9,6 +9,9 @@ internal sealed record OpenJob(string Id, JobRecord Record, long CreateRevision,
     /// <summary>A job whose worker has just died is not begun yet, so any worker may note that death.</summary>
     public bool NeedsIdleWorker => Record.RunsAlone && Record.State != JobState.Running;
 
+    /// <summary>A step is as old as its graph.</summary>
+    public long Turn => Record.Turn > 0 ? Record.Turn : CreateRevision;
+
     public static int ByAge(OpenJob x, OpenJob y) =>
         x.CreateRevision != y.CreateRevision ? x.CreateRevision.CompareTo(y.CreateRevision)
         : x.Record.Sequence != y.Record.Sequence ? x.Record.Sequence.CompareTo(y.Record.Sequence)
@@ -131,7 +134,9 @@ internal sealed class OpenJobs(IReadOnlyCollection<string>? kinds)
     }
 
     private static int ByTurn(OpenJob x, OpenJob y) =>
-        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority) : OpenJob.ByAge(x, y);
+        x.Record.Priority != y.Record.Priority ? y.Record.Priority.CompareTo(x.Record.Priority)
+        : x.Turn != y.Turn ? x.Turn.CompareTo(y.Turn)
+        : OpenJob.ByAge(x, y);
 
     private static int ByTime(OpenJob x, OpenJob y) =>
         x.Record.DueAt != y.Record.DueAt

@@ -31,7 +31,7 @@ internal sealed class QueueUpkeep(WorkerParts worker)
                     isStalled = false;
                     await Wait.UntilAsync(seen, next, stop).ConfigureAwait(false);
                 }
-                catch (LoomException exception) when (exception.MayRetryIfIdempotent && !worker.View.HasFailed)
+                catch (LoomException exception) when (QueueView.IsMendedByReading(exception) && !worker.View.HasFailed)
                 {
                     isStalled = true;
                     await Task.Delay(IdempotentRetry.Pause, stop).ConfigureAwait(false);
@@ -55,7 +55,7 @@ internal sealed class QueueUpkeep(WorkerParts worker)
         {
             timer = now < timersFrom ? timer : await timers.FireDueAsync(now, stop).ConfigureAwait(false);
         }
-        catch (LoomException exception) when (!exception.MayRetryIfIdempotent)
+        catch (LoomException exception) when (!QueueView.IsMendedByReading(exception))
         {
             worker.Log.TimersRefused(worker.Keys.Queue, exception.Message);
             timer = timersFrom = now + AfterRefusal;

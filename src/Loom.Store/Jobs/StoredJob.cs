@@ -12,7 +12,10 @@ internal sealed record StoredJob(string Id, JobRecord Record, JobState State, Co
     /// <summary>It has not ended.</summary>
     public bool IsOpen => State is JobState.Waiting or JobState.Running;
 
-    public bool IsParked { get; private init; }
+    public bool IsParked => ParkedSince > 0;
+
+    /// <summary>The revision that parked it; 0: it is not parked.</summary>
+    public long ParkedSince { get; private init; }
 
     public static StoredJob Open(string id, KeyValue pair, bool isClaimed) =>
         new(id, JobRecord.Read(pair.Value), isClaimed ? JobState.Running : JobState.Waiting, Same(pair));
@@ -22,7 +25,10 @@ internal sealed record StoredJob(string Id, JobRecord Record, JobState State, Co
     {
         JobRecord record = JobRecord.Read(pair.Value);
         bool runs = record is { IsGraph: true, State: not JobState.Waiting };
-        return new StoredJob(id, record, runs ? JobState.Running : JobState.Waiting, Same(pair)) { IsParked = true };
+        return new StoredJob(id, record, runs ? JobState.Running : JobState.Waiting, Same(pair))
+        {
+            ParkedSince = pair.CreateRevision.Number,
+        };
     }
 
     public static StoredJob Ended(string id, KeyValue pair)

@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 using static Loom.Store.Tests.Jobs.JobTesting;
 
@@ -143,6 +144,45 @@ internal sealed class JobGraphTests
         await queue.Test.RunJobsAsync(TimeSpan.FromSeconds(1));
         Assert.That(queue.Begun, Has.Length.EqualTo(201).And.Unique);
         Assert.That(queue.Begun[^1], Is.EqualTo("join"));
+    }
+
+    [Test]
+    public async Task The_steps_of_an_old_graph_are_forgotten_when_a_job_takes_its_key_during_a_timer()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        LoomJobs jobs = new(store, "q");
+        await jobs.EnqueueAsync(Diamond(), Once);
+        await jobs.CancelAsync("g");
+        node.Fault = isWrite =>
+        {
+            if (isWrite)
+            {
+                node.Fault = null;
+                jobs.EnqueueAsync(1, Once).AsTask().Wait(Limit);
+            }
+
+            return null;
+        };
+
+        await using JobWorker worker = jobs.OpenWorker();
+        await Wait.UntilAsync(async () => await jobs.IdsAsync() is ["g"], "only the new job is left");
+        Assert.That((await jobs.InfoAsync("g")).IsGraph, Is.False);
+    }
+
+    [Test]
+    public async Task A_step_is_as_old_as_its_graph_and_drops_its_payload_when_it_is_done()
+    {
+        await using RunningQueue queue = new();
+        await using JobWorker worker = queue.Jobs.OpenWorker();
+        await queue.Jobs.EnqueueAsync(Diamond(), Once);
+        await using JobClaim first = await worker.NextAsync();
+        await queue.Jobs.EnqueueAsync(0, new() { Key = "younger" });
+        await first.CompleteAsync();
+        await queue.Test.RunJobsAsync();
+
+        await using JobClaim second = await worker.NextAsync();
+        Assert.That(second.Id, Is.EqualTo("g/:b"));
+        Assert.That((await queue.Jobs.GetAsync(first.Id))!.Payload.IsEmpty);
     }
 
     [TestCase("a:c b:a c:b d:a", "a waits for c waits for b waits for a")]

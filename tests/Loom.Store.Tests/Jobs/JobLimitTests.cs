@@ -7,6 +7,39 @@ namespace Loom.Store.Tests.Jobs;
 internal sealed class JobLimitTests
 {
     [Test]
+    public async Task A_job_that_may_replace_another_and_finds_none_keeps_its_turn()
+    {
+        await using RunningQueue queue = new();
+        JobOptions options = new() { ConcurrencyKey = "ann" };
+        await queue.Jobs.EnqueueAsync(1, options with { Key = "first", Replace = true });
+        await queue.Jobs.EnqueueAsync(2, options with { Key = "second" });
+
+        await queue.Start().Test.RunJobsAsync();
+        Assert.That(queue.Begun, Is.EqualTo((string[])["first", "second"]));
+    }
+
+    [Test]
+    public async Task A_delayed_step_enters_the_order_of_its_key_when_it_is_due([Values] bool isForFailures)
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = (job, token) =>
+            job.Id == "g/:bad" ? job.FailAsync("no", false, token).AsTask() : Task.CompletedTask;
+        JobOptions late = new() { ConcurrencyKey = "ann", Delay = TimeSpan.FromMinutes(1) };
+        JobGraph graph = new();
+        graph.Add(isForFailures ? "bad" : "late", 0, options: isForFailures ? null : late);
+        graph.OnFailure(0, late);
+        await queue.Jobs.EnqueueAsync(graph, new() { Key = "g" });
+        await queue.Test.RunJobsAsync();
+
+        await queue.Jobs.EnqueueAsync(0, new() { Key = "now", ConcurrencyKey = "ann" });
+        await queue.Test.RunJobsAsync(TimeSpan.FromSeconds(59));
+        Assert.That(queue.Begun.LastOrDefault(), Is.EqualTo("now"));
+        await queue.Test.RunJobsAsync(TimeSpan.FromSeconds(1));
+        Assert.That(queue.Begun[^1], Is.EqualTo(isForFailures ? "on-failure" : "late"));
+        Assert.That((await queue.Jobs.InfoAsync("g")).State, Is.EqualTo(isForFailures ? JobState.Dead : JobState.Done));
+    }
+
+    [Test]
     public async Task No_more_jobs_run_than_the_queue_allows([Values(1, 5)] int limit)
     {
         await using RunningQueue queue = new RunningQueue().Start(3);

@@ -34,6 +34,49 @@ internal sealed class JobQuotaTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
+    public async Task A_backlog_of_parked_jobs_or_graphs_at_the_quota_drains([Values(0, 1, 5)] int steps)
+    {
+        await using RunningQueue queue = new(new LoomOptions { QuotaBytes = 300_000 });
+        JobOptions later = new() { Delay = TimeSpan.FromMinutes(5) };
+        JobGraph graph = new();
+        for (int i = 0; i < steps; i++)
+        {
+            graph.Add($"{i}", i, after: i == 0 ? [] : [$"{i - 1}"]);
+        }
+
+        int count = await FillAsync(async _ =>
+            await (steps == 0 ? queue.Jobs.EnqueueAsync(0, later) : queue.Jobs.EnqueueAsync(graph, later))
+        );
+
+        // What is done may fill the quota for a while, so the clock must move.
+        queue.Start(configure: options => options.KeepDone = TimeSpan.FromMinutes(1));
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(1));
+                return await queue.Jobs.GetStatusAsync() is { Waiting: 0, Running: 0 };
+            },
+            "the backlog has drained"
+        );
+        Assert.That(queue.Begun, Has.Length.AtLeast(count * Math.Max(1, steps)));
+    }
+
+    [Test]
+    public async Task Jobs_expire_while_the_store_refuses_all_puts()
+    {
+        await using RunningQueue queue = new();
+        await using JobWorker worker = queue.Jobs.OpenWorker(new() { KeepDead = TimeSpan.FromMinutes(10) });
+        await queue.Jobs.EnqueueAsync(1, new() { Key = "parked", Delay = TimeSpan.FromMinutes(5) });
+        await queue.Jobs.EnqueueAsync(2, new() { Key = "cancelled" });
+        await queue.Jobs.CancelAsync("cancelled");
+        await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+
+        await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(11));
+        Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo((string[])["parked"]));
+    }
+
+    [Test]
     public async Task A_job_can_be_cancelled_while_the_store_refuses_all_puts()
     {
         await using LoomTestStore test = new();
