@@ -22,8 +22,9 @@ internal sealed record JobMoves(IReadOnlyList<Transaction> Writes, bool IsLast =
         (StoredJob? job, List<StoredJob> steps) = read;
         if (steps.Count > 0 && job?.Record.IsGraph != true)
         {
-            // Another job has taken the key of their graph.
-            return new([.. steps.Select(step => When(step, JobWrites.Forget(keys, step.Id)))], IsLast: false);
+            // Another job has taken the key of their graph. A still earlier graph may have left payloads.
+            Transaction payloads = When(steps[0], [new DeleteOperation(keys.Payload.StepsOf(id))]);
+            return new([payloads, .. steps.Select(step => When(step, JobWrites.Forget(keys, step.Id)))], IsLast: false);
         }
 
         if (job is { State: JobState.Dead or JobState.Cancelled } or { State: JobState.Done, Record.IsGraph: true })
@@ -55,6 +56,22 @@ internal sealed record JobMoves(IReadOnlyList<Transaction> Writes, bool IsLast =
             ? new GraphMoves(keys, job, steps, now).Next()
             : new([When(job, JobWrites.Release(keys, id, record))]);
     }
+
+    /// <summary>
+    /// A full store cannot note that a graph is done. So the graph expires as if it had ended with its last step. Null:
+    /// it is not done, or has not expired.
+    /// </summary>
+    public static JobMoves? OfFullStore(
+        JobKeys keys,
+        (StoredJob? Job, List<StoredJob> Steps) read,
+        DateTimeOffset doneBefore
+    ) =>
+        read is ({ IsParked: true, Record: { IsGraph: true, State: JobState.Running } } graph, [_, ..])
+        && read.Steps.TrueForAll(step =>
+            step.Record.RunsOnFailure ? step.IsParked : step.State == JobState.Done && step.Record.EndedAt <= doneBefore
+        )
+            ? new([When(graph, Forget(keys, graph))], IsLast: false)
+            : null;
 
     /// <summary>Deletes a job with its steps and its timer.</summary>
     public static Operation[] Forget(JobKeys keys, StoredJob job) =>

@@ -59,7 +59,7 @@ internal sealed class JobTimers(WorkerParts worker)
         List<Transaction> writes = [];
         foreach (IGrouping<string, Timer> job in DueByJob(timers, now))
         {
-            JobMoves moves = await MovesAsync(job, now, stop).ConfigureAwait(false);
+            JobMoves moves = await MovesAsync(job, isFull: false, now, stop).ConfigureAwait(false);
             writes.AddRange(moves.Writes);
             next = moves.IsLast ? next : first;
         }
@@ -75,6 +75,7 @@ internal sealed class JobTimers(WorkerParts worker)
     private async Task FireEachAsync(DateTimeOffset first, DateTimeOffset now, CancellationToken stop)
     {
         LoomException? refused = null;
+        bool isFull = false;
         for (byte[]? from = keys.TimerAt(first, ""); from is not null; )
         {
             RangeResult page = await PageAsync(from, stop).ConfigureAwait(false);
@@ -83,11 +84,16 @@ internal sealed class JobTimers(WorkerParts worker)
             {
                 try
                 {
-                    await FireOneAsync(job, refused?.Code == LoomErrorCode.NoSpace, now, stop).ConfigureAwait(false);
+                    await FireOneAsync(job, isFull, now, stop).ConfigureAwait(false);
                 }
                 catch (LoomException refusal) when (!QueueView.IsMendedByReading(refusal))
                 {
                     refused = refusal;
+                    if (refusal.Code == LoomErrorCode.NoSpace && !isFull)
+                    {
+                        isFull = true;
+                        await FireOneAsync(job, isFull, now, stop).ConfigureAwait(false);
+                    }
                 }
             }
 
@@ -110,7 +116,7 @@ internal sealed class JobTimers(WorkerParts worker)
         JobMoves moves;
         do
         {
-            moves = await MovesAsync(job, now, stop).ConfigureAwait(false);
+            moves = await MovesAsync(job, isFull, now, stop).ConfigureAwait(false);
             if (isFull && !moves.OnlyDeletes)
             {
                 return;
@@ -129,20 +135,17 @@ internal sealed class JobTimers(WorkerParts worker)
     /// <summary>The job is read after its timers, so it is at least as new as the timers that are deleted for it.</summary>
     private async ValueTask<JobMoves> MovesAsync(
         IGrouping<string, Timer> job,
+        bool isFull,
         DateTimeOffset now,
         CancellationToken stop
     )
     {
-        JobMoves moves =
+        (StoredJob?, List<StoredJob>) read =
             job.Key.Length == 0
-                ? JobMoves.None
-                : JobMoves.Of(
-                    keys,
-                    job.Key,
-                    await new JobReads(local, keys).GraphAsync(job.Key, stop).ConfigureAwait(false),
-                    worker.Options,
-                    now
-                );
+                ? (null, [])
+                : await new JobReads(local, keys).GraphAsync(job.Key, stop).ConfigureAwait(false);
+        JobMoves moves = (isFull ? JobMoves.OfFullStore(keys, read, now - worker.Options.KeepDone) : null)
+            ?? JobMoves.Of(keys, job.Key, read, worker.Options, now);
         return moves.IsLast ? new([.. moves.Writes, .. job.Select(one => one.Delete)]) : moves;
     }
 

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Store.Jobs;
 using Loom.Testing;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -74,6 +75,33 @@ internal sealed class JobQuotaTests
 
         await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(11));
         Assert.That(await queue.Jobs.IdsAsync(), Is.EqualTo((string[])["parked"]));
+    }
+
+    [Test]
+    public async Task A_graph_whose_steps_are_done_expires_although_its_end_cannot_be_written()
+    {
+        await using RunningQueue queue = new();
+        JobGraph graph = new();
+        graph.Add("only", 1);
+        graph.OnFailure(0);
+        await queue.Jobs.EnqueueAsync(graph, new() { Key = "g" });
+        await queue.Jobs.EnqueueAsync(graph, new() { Key = "open" });
+        await using (JobWorker first = queue.Jobs.OpenWorker())
+        {
+            await queue.Test.RunJobsAsync();
+        }
+
+        // No worker may move the graph on before the alarm, so the test ends the step by itself.
+        (StoredJob? step, _, _) = await queue.Jobs.Reads.JobAsync("g/:only", [], CancellationToken.None);
+        JobRecord done = step!.Record.Ended(JobState.Done, queue.Test.Store.Time.GetUtcNow());
+        await queue.Test.Store.TransactAsync(
+            JobMoves.When(step, JobWrites.FinishStep(queue.Jobs.Keys, step.Id, done, default))
+        );
+        await queue.Test.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(1));
+
+        await using JobWorker worker = queue.Jobs.OpenWorker(new() { KeepDone = TimeSpan.FromMinutes(1) });
+        await queue.Test.AdvanceAsync(TimeSpan.FromMinutes(3));
+        Assert.That(await queue.Jobs.IdsAsync(), Is.EquivalentTo((string[])["open", "open/:only", "open/:on-failure"]));
     }
 
     [Test]

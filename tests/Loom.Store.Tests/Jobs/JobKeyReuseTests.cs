@@ -1,0 +1,125 @@
+using Loom.Testing;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>
+/// J6, J7: callers change a few jobs at random while workers fire their timers. The user may write only the queue's
+/// keys, the ids are long, and the history is compacted. In the end, every job must end and leave no key.
+/// </summary>
+internal sealed class JobKeyReuseTests
+{
+    [TestCase(5, Category = Tier.Slow)]
+    [TestCase(4, Category = Tier.Full)]
+    public async Task Every_job_ends_and_leaves_nothing_whatever_takes_its_key(int seed)
+    {
+        await using LoomTestStore test = new(new LoomOptions { PasswordCost = 4 });
+        LoomJobs jobs = new(await UserOfQueueAsync(test.Store), "q");
+        using CancellationTokenSource stop = new();
+        JobWorkerOptions options = new()
+        {
+            TimeToLive = TimeSpan.FromDays(1),
+            KeepDone = TimeSpan.FromMinutes(1),
+            KeepDead = TimeSpan.FromMinutes(3),
+        };
+        Task[] runners = [.. Enumerable.Range(0, 2).Select(_ => jobs.RunAsync(HandleAsync, options, stop.Token))];
+
+        Random random = new(seed);
+        for (int i = 0; i < 1500; i++)
+        {
+            await ChangeAsync(test, jobs, random);
+        }
+
+        await test.RunJobsAsync(TimeSpan.FromHours(1));
+        Assert.That(Keys(test.Store).Select(key => key.Replace("語", "", StringComparison.Ordinal)), Is.Empty);
+        await stop.CancelAsync();
+        await Task.WhenAll(runners).WaitAsync(Limit);
+    }
+
+    private static Task ChangeAsync(LoomTestStore test, LoomJobs jobs, Random random)
+    {
+        string key = new string('語', 480) + random.Next(3);
+        string any = random.Next(3) == 0 ? key + "/:b" : key;
+        JobOptions options = new()
+        {
+            Key = key,
+            MaxAttempts = 2,
+            Delay = TimeSpan.FromMinutes(random.Next(3) == 0 ? 3 : 0),
+        };
+        JobOptions own = options with
+        {
+            Replace = random.Next(2) == 0,
+            ConcurrencyKey = random.Next(2) == 0 ? "c" : null,
+        };
+        return random.Next(12) switch
+        {
+            0 or 1 => jobs.EnqueueAsync(random.Next(4), own).AsTask(),
+            2 or 3 => jobs.EnqueueAsync(Graph(random.Next(), withFailure: true), options).AsTask(),
+            4 => jobs.CancelAsync(any).AsTask(),
+            5 => jobs.RetryAsync(any).AsTask(),
+            6 => jobs.RemoveAsync(any).AsTask(),
+            7 => jobs.PurgeAsync(random.GetItems([JobState.Waiting, JobState.Dead, JobState.Done], 1)[0]).AsTask(),
+            8 => test.AdvanceAsync(TimeSpan.FromSeconds(random.Next(100))),
+            9 => test.RunJobsAsync(),
+            10 => CompactAsync(test.Store),
+            _ => Task.Run(() => { }),
+        };
+    }
+
+    /// <summary>It writes first, because the store refuses to compact one revision twice.</summary>
+    private static async Task CompactAsync(LoomStore store)
+    {
+        await store.PutAsync("other", 1);
+        await store.DeleteAsync("other");
+        await store.Maintenance.CompactAsync(store.Status.Revision);
+    }
+
+    /// <summary>A payload of 0 fails, and one of 1 adds steps.</summary>
+    private static Task HandleAsync(JobClaim job, CancellationToken token)
+    {
+        int payload = job.GetPayload<int>();
+        if (payload == 1 && job.Id.Length < 487)
+        {
+            job.AddSteps(Graph((int)job.Token.Revision.Number, withFailure: job.Info.Graph is null));
+        }
+
+        job.SetResult(payload);
+        return payload == 0 ? job.FailAsync("no", retry: true, token).AsTask() : Task.CompletedTask;
+    }
+
+    private static JobGraph Graph(int seed, bool withFailure)
+    {
+        Random random = new(seed);
+        JobOptions late = new()
+        {
+            ConcurrencyKey = "c",
+            Delay = TimeSpan.FromSeconds(30),
+            MaxAttempts = 1,
+        };
+        JobGraph graph = new();
+        graph.Add("a", random.Next(6));
+        graph.Add(random.Next(2) == 0 ? "b" : "c", random.Next(6), ["a"], random.Next(2) == 0 ? late : null);
+        if (withFailure)
+        {
+            graph.OnFailure(2 * random.Next(2));
+        }
+
+        return graph;
+    }
+
+    private static async Task<ILoomStore> UserOfQueueAsync(LoomStore store)
+    {
+        await store.Auth.AddRoleAsync("q");
+        await store.Auth.GrantPermissionAsync("q", new(PermissionKind.ReadWrite, KeyRange.Prefix("loom/jobs/q/")));
+        foreach (string name in (string[])["root", "q"])
+        {
+            await store.Auth.AddUserAsync(name, "a password");
+            await store.Auth.GrantRoleAsync(name, name);
+        }
+
+        await store.Auth.EnableAsync();
+        return store.As(LoomIdentity.OfUser("q"));
+    }
+}
