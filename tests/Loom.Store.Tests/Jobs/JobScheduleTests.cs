@@ -11,7 +11,9 @@ internal sealed class JobScheduleTests
     [Test]
     public async Task A_day_of_the_test_clock_fires_each_hour([Values] bool waitsForHandlers)
     {
-        await using RunningQueue queue = new RunningQueue().Start(2);
+        await using RunningQueue queue = new RunningQueue().Start(2, options =>
+            options.KeepDone = TimeSpan.FromDays(2)
+        );
         await queue.Jobs.ScheduleAsync("s", "@hourly");
         await (
             waitsForHandlers
