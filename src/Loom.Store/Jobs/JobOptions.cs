@@ -25,7 +25,7 @@ public sealed record JobOptions
 
     /// <summary>
     /// With a <see cref="Key"/>: this job takes the place of one that waits or has ended, also of one that is done. A job
-    /// that runs stays, and nothing is added. Default false.
+    /// that runs stays, as does a graph that has not ended. Nothing is added then. Default false.
     /// </summary>
     public bool Replace { get; init; }
 

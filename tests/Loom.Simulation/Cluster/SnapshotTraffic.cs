@@ -15,6 +15,9 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
 {
     private const int MaxGiven = 2;
 
+    /// <summary>The delay is a fault, so it must end well within the time that a healed cluster has.</summary>
+    private const long LongestCopyDelay = 15 * Ns.Second;
+
     private readonly SimCluster cluster = member.Cluster;
     private readonly Queue<CapturedSnapshot> given = new();
     private readonly int life = member.Life;
@@ -39,7 +42,8 @@ internal sealed class SnapshotTraffic(SimMember member, MemberProcess process, S
         if (begins && cluster.Swarm.CopyDelay > 0 && !cluster.Network.Calm)
         {
             int mine = ++attempt;
-            cluster.Scheduler.After(random.Tail(cluster.Swarm.CopyDelay), () => Ask(mine));
+            long delay = Math.Min(random.Tail(cluster.Swarm.CopyDelay), LongestCopyDelay);
+            cluster.Scheduler.After(delay, () => Ask(mine));
         }
         else if (begins)
         {
