@@ -27,7 +27,8 @@ public sealed partial class LoomMap<TKey, TValue>
     /// <param name="name">The name of the index in the store, without a slash. A changed index needs a new name.</param>
     /// <param name="select">The values. They must depend on the record alone. Nulls and repetitions are left out.</param>
     /// <param name="unique">Refuse a write that gives two records a common value (UniqueViolation).</param>
-    /// <inheritdoc cref="AddIndex"/>
+    /// <exception cref="InvalidOperationException">This object has written already, or has 16 indexes.</exception>
+    /// <exception cref="NotSupportedException"><typeparamref name="TBy"/> cannot be indexed.</exception>
     public LoomIndex<TBy, TKey, TValue> AddListIndex<TBy>(
         string name,
         Func<TValue, IEnumerable<TBy?>?> select,
