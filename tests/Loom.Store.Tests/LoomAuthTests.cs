@@ -450,45 +450,41 @@ internal sealed class LoomAuthTests
     public async Task A_read_never_shows_what_was_written_while_it_was_forbidden()
     {
         ILoomReplica ann = await LoginAsync("ann");
-        using CancellationTokenSource stop = new(TimeSpan.FromSeconds(2));
-        Task<(int Seen, int Denied)>[] readers =
-        [
-            .. Enumerable
-                .Range(0, 2)
-                .Select(_ =>
-                    Task.Run(async () =>
-                    {
-                        int seen = 0,
-                            denied = 0;
-                        while (!stop.IsCancellationRequested)
-                        {
-                            try
-                            {
-                                KeyValue? pair = await ann.GetAsync(B("a/1"), ReadConsistency.Local);
-                                Assert.That(pair!.Value.ToArray(), Is.Not.EqualTo(B("hidden")));
-                                seen++;
-                            }
-                            catch (LoomException exception) when (exception.Code == LoomErrorCode.PermissionDenied)
-                            {
-                                denied++;
-                            }
-                        }
+        using CancellationTokenSource stop = new(Wait.Timeout);
+        (int seen, int denied) = (0, 0);
+        Task[] readers = [Task.Run(ReadAsync), Task.Run(ReadAsync)];
 
-                        return (seen, denied);
-                    })
-                ),
-        ];
-        while (!stop.IsCancellationRequested)
+        // Readers that get no processor for a while must not end the test without their reads.
+        Task least = Task.Delay(TimeSpan.FromSeconds(2));
+        while (!stop.IsCancellationRequested && (!least.IsCompleted || seen <= 100 || denied <= 100))
         {
             await store.Auth.RevokeRoleAsync("ann", "writer");
             await store.PutAsync(B("a/1"), B("hidden"));
             await store.PutAsync(B("a/1"), B("shown"));
             await store.Auth.GrantRoleAsync("ann", "writer");
+            await Task.Delay(least.IsCompleted ? 1 : 0);
         }
 
-        (int Seen, int Denied)[] counts = await Task.WhenAll(readers);
-        Assert.That(counts.Sum(one => one.Seen), Is.GreaterThan(100));
-        Assert.That(counts.Sum(one => one.Denied), Is.GreaterThan(100));
+        await stop.CancelAsync();
+        await Task.WhenAll(readers);
+        Assert.That(Math.Min(seen, denied), Is.GreaterThan(100));
+
+        async Task ReadAsync()
+        {
+            while (!stop.IsCancellationRequested)
+            {
+                try
+                {
+                    KeyValue? pair = await ann.GetAsync(B("a/1"), ReadConsistency.Local);
+                    Assert.That(pair!.Value.ToArray(), Is.Not.EqualTo(B("hidden")));
+                    Interlocked.Increment(ref seen);
+                }
+                catch (LoomException exception) when (exception.Code == LoomErrorCode.PermissionDenied)
+                {
+                    Interlocked.Increment(ref denied);
+                }
+            }
+        }
     }
 
     /// <summary>

@@ -124,6 +124,7 @@ internal sealed class LoomBackupTests
     /// revision alone.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_backup_while_writes_go_on_is_the_state_at_its_revision()
     {
         string data = Path.Combine(root, "data");

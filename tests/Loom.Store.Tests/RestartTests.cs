@@ -45,6 +45,7 @@ internal sealed class RestartTests
 
     /// <summary>S4: an empty state that is nobody's must not look like one in which nothing was ever written.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_answers_no_read_before_it_has_found_its_cluster()
     {
         InitialMember[] members =
@@ -95,6 +96,7 @@ internal sealed class RestartTests
     // Goal: a process that died after some checkpoints goes on from the newest one, with everything that was
     // acknowledged. Method: a copy of the directory of a running store is opened.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_that_died_goes_on_from_its_newest_checkpoint()
     {
         LoomOptions options = new() { DataDirectory = Path.Combine(root, "live"), SnapshotCount = 400 };
@@ -136,6 +138,7 @@ internal sealed class RestartTests
     // and goes on when there is room (S6). Method: the directory of a running store, opened where the records get one
     // page.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_opens_on_a_full_disk_with_what_goes_in()
     {
         const int Large = 60;

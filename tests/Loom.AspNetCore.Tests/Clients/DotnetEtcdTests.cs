@@ -5,6 +5,7 @@ using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using V3Electionpb;
 using V3Lockpb;
 
@@ -194,6 +195,7 @@ internal sealed class DotnetEtcdTests
     /// until it has noticed: programs repeat it.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_cluster_that_loses_a_member_goes_on()
     {
         await using ServedCluster cluster = new();

@@ -14,6 +14,7 @@ internal sealed class PythonClientTests
 {
     [TestCase(false)]
     [TestCase(true, Category = Tier.Slow)]
+    [Category(Tier.Slow)]
     public async Task Python_etcd3_does_all_that_it_can(bool mutualTls)
     {
         string python = Interop.RequirePython("etcd3", "python3-etcd3");

@@ -25,6 +25,7 @@ internal sealed class AuthDifferentialTests
     [TestCase(2, Category = Tier.Full)]
     [TestCase(3, Category = Tier.Full)]
     [TestCase(4, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task Random_calls_of_users_have_etcd_s_answers(int seed)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync("--bcrypt-cost", "4");

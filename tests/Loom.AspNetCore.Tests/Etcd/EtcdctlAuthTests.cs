@@ -22,6 +22,7 @@ internal sealed class EtcdctlAuthTests
     public async Task StopAsync() => await node.DisposeAsync();
 
     [Test]
+    [Category(Tier.Slow)]
     public void Etcdctl_sets_up_users_and_works_as_them()
     {
         Interop.Require("etcdctl");

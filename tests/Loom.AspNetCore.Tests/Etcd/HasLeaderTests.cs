@@ -150,6 +150,7 @@ internal sealed class HasLeaderTests
     /// three election timeouts later.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_last_member_of_three_cuts_its_streams()
     {
         await using ServedCluster cluster = new();

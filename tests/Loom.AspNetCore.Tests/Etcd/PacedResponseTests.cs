@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Loom.AspNetCore.Etcd;
+using Loom.TestSupport;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Tests.Etcd;
@@ -41,6 +42,7 @@ internal sealed class PacedResponseTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_slow_client_gets_all_and_one_that_takes_nothing_is_left([Values] bool slow)
     {
         Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 1000, resumeWriterThreshold: 500));

@@ -6,6 +6,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Loom.AspNetCore.Tests.Etcd;
@@ -68,6 +69,7 @@ internal sealed class ResponseBudgetTests
     /// The client stays, and uses its connection for other calls: only the response that it does not take has to end.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_answer_that_is_not_taken_gives_its_room_back([Values] bool isJson)
     {
         await using TestNode node = await FilledAsync(12 << 20, responseTimeout: TimeSpan.FromSeconds(2));

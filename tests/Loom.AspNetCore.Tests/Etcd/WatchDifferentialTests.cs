@@ -20,6 +20,7 @@ internal sealed class WatchDifferentialTests
 
     [TestCase(1)]
     [TestCase(2, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task Watches_are_told_what_etcd_tells(int seed)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync();

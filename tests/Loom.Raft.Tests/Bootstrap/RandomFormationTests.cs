@@ -17,6 +17,7 @@ public sealed class RandomFormationTests
         never;
 
     [Test]
+    [Category(Tier.Slow)]
     public void Whatever_happens_one_configuration_forms_and_without_a_lost_disk_everybody_joins_it()
     {
         (formedEarly, formedLate, never) = (0, 0, 0);
@@ -33,6 +34,7 @@ public sealed class RandomFormationTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void No_order_of_hellos_lets_emptied_voters_form_beside_a_standby_that_they_have_heard()
     {
         int runs = Enumerable.Range(0, 200).Count(seed => new Run(seed).EmptyAllVoters());

@@ -13,6 +13,7 @@ public sealed class AutopilotTests
 {
     [TestCase(false)]
     [TestCase(true, Category = Tier.Slow)]
+    [Category(Tier.Slow)]
     public async Task A_standby_votes_while_a_voter_is_away(bool comesBackEmpty)
     {
         await using RealCluster cluster = Create(TimeSpan.FromSeconds(1));

@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -10,6 +11,7 @@ public sealed class FarMembersTests
     // The test looks at an order, not at a time. A member that waits for the commit notice never answers before the
     // leader has committed. It tries again, because the leader measures its links first, and a machine may be busy.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_far_voter_and_a_far_standby_answer_before_the_leader_commits_and_reads_see_it()
     {
         await using RealCluster cluster = new(

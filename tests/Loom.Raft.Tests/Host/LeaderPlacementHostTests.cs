@@ -1,4 +1,5 @@
 using Loom.Raft.Model;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -8,6 +9,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class LeaderPlacementHostTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_leader_moves_to_the_preferred_datacenter_and_no_write_fails()
     {
         await using RealCluster cluster = RealCluster.OfThree();

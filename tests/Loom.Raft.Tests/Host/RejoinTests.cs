@@ -106,6 +106,7 @@ public sealed class RejoinTests
     /// Two of three are gone: the one that is left decides nothing with an empty one, and no second cluster forms.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_emptied_member_does_not_stand_in_for_a_lost_majority()
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());

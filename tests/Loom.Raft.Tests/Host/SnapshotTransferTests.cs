@@ -12,6 +12,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class SnapshotTransferTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_fell_behind_the_log_gets_a_snapshot_while_writes_go_on()
     {
         await using RealCluster cluster = ThatTruncates();

@@ -3,6 +3,7 @@ using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Testing.Disk;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Log;
@@ -28,6 +29,7 @@ internal sealed class LogDamageTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void No_flipped_bit_changes_what_is_read([Values] bool fromSnapshot)
     {
         SimulatedDisk disk = Flushed(out List<Entry> entries, fromSnapshot);

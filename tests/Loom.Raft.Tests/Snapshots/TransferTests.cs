@@ -163,6 +163,7 @@ public sealed class TransferTests
     /// A receiver slower than its source: the source waits, and what lies between them is what sockets hold.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_slow_receiver_makes_the_source_wait()
     {
         using TransferCluster cluster = new(["a", "b"]);

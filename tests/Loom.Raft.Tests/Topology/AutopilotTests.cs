@@ -308,6 +308,7 @@ public sealed class AutopilotTests
     /// be lost as at first.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void It_comes_to_rest_whatever_comes_and_goes([Values] bool knowsStandIns)
     {
         int changes = 0;

@@ -1,5 +1,6 @@
 using Loom.Raft.Consensus.Membership;
 using Loom.Raft.Topology;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Topology;
@@ -89,6 +90,7 @@ public sealed class ChangeProofTests
     /// <summary>Against arithmetic on numbers of voters alone.</summary>
     [TestCase(PlacementGoal.Majority)]
     [TestCase(PlacementGoal.TwoDatacenters)]
+    [Category(Tier.Slow)]
     public void A_change_is_refused_exactly_when_less_may_be_lost(PlacementGoal goal)
     {
         Dictionary<string, (int, int, int)> ranks = Layouts.ToDictionary(Key, l => Rank(goal, l));

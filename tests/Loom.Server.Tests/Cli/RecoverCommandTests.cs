@@ -133,6 +133,7 @@ internal sealed partial class RecoverCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_quorum_that_is_left_is_named_and_nothing_is_made()
     {
         using ProcessCluster cluster = await StoppedAsync();
@@ -177,6 +178,7 @@ internal sealed partial class RecoverCommandTests
     /// be told apart.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_survivor_begins_no_cluster_until_every_other_voter_is_looked_at_or_named_as_lost()
     {
         using ProcessCluster cluster = await StoppedAsync();

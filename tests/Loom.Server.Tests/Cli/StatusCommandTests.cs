@@ -14,6 +14,7 @@ internal sealed class StatusCommandTests
     /// others hear it.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_embedded_member_is_not_taken_for_a_dead_one()
     {
         await using ServedCluster cluster = new();

@@ -152,6 +152,7 @@ internal sealed class HostileConnectionsTests
     /// is read. Both end, and a quiet watch lives on.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_answer_of_which_nothing_is_taken_ends()
     {
         await using TestNode node = await TestNode.StartAsync(settings =>

@@ -11,6 +11,7 @@ namespace Loom.Server.Tests.Hosting;
 internal sealed class KubeadmTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_flags_of_kubeadm_start_a_node_whose_probes_are_answered()
     {
         Interop.Require("curl", "curl");

@@ -29,6 +29,7 @@ internal sealed class OpenFilesTests
     /// </summary>
     [TestCase(false)]
     [TestCase(true, Category = Tier.Slow)]
+    [Category(Tier.Slow)]
     public async Task More_connections_than_files_do_not_end_the_node(bool silent)
     {
         int port = FreePorts.Take();

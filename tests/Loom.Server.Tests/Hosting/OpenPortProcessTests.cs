@@ -21,6 +21,7 @@ internal sealed class OpenPortProcessTests
     public void RemoveDirectory() => Directory.Delete(directory, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_open_client_port_is_told_until_there_are_users()
     {
         RequireNetworks();

@@ -24,6 +24,7 @@ internal sealed class QuotaProcessTests
     public void RemoveDirectory() => Directory.Delete(directory, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_at_its_quota_says_so_and_recovers_by_deleting_and_compacting()
     {
         Interop.Require("etcdctl");

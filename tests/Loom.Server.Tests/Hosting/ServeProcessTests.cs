@@ -29,6 +29,7 @@ internal sealed class ServeProcessTests
 
     /// <summary>The variables of Debian's etcd.service and of a usual /etc/default/etcd.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_unit_written_for_etcd_starts_and_keeps_its_data()
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";

@@ -16,6 +16,7 @@ namespace Loom.Server.Tests.Tls;
 internal sealed class PeerTlsClusterTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Certificates_from_loom_certs_dev_serve_a_cluster_and_are_renewed_while_it_is_written_to()
     {
         Interop.Require("etcdctl");
@@ -65,6 +66,7 @@ internal sealed class PeerTlsClusterTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_with_a_certificate_of_another_ca_stays_outside_and_status_says_why()
     {
         await using ServedCluster cluster = new(clientTls: true, peerTls: true);

@@ -50,6 +50,7 @@ internal sealed class PasswordHashesTests
     /// as long as with one; to say no at once takes a thousandth.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_password_of_nobody_takes_as_long_as_one_of_a_user()
     {
         PasswordHashes hashes = new(cost: 10);

@@ -62,6 +62,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Many_threads_read_while_the_applier_writes()
     {
         using FasterRecordStore store = FasterRecordStore.Open(directory, Small);

@@ -32,6 +32,7 @@ internal sealed class FullDiskTests
     [TestCase(3_000, 2)]
     [TestCase(400_000, 3)]
     [TestCase(FasterRecordStore.MaxRecordBytes, 4)]
+    [Category(Tier.Slow)]
     public void Nothing_is_written_where_no_space_was_taken(int largest, int seed)
     {
         RecordStoreOptions options = new()
@@ -113,6 +114,7 @@ internal sealed class FullDiskTests
     /// for it. Method: the same files, as large as before and as before on the disk, and nothing of what was in them.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void What_a_life_without_a_checkpoint_had_taken_is_kept_for_the_next()
     {
         string live = Path.Combine(root, "live");

@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Reads;
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 
@@ -281,6 +282,7 @@ internal sealed class InstallationTests
     [TestCase("complete", 8_000, 8_000)]
     [TestCase("adopted", 8_000, 8_000)]
     [TestCase("switched", 8_000, 8_000)]
+    [Category(Tier.Slow)]
     public void A_crash_during_an_installation_leaves_the_state_that_the_log_goes_on_from(
         string moment,
         long logBase,

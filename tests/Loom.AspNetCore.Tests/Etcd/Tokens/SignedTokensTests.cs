@@ -50,6 +50,7 @@ internal sealed class SignedTokensTests
     public static IEnumerable<string> Methods => TokenKey.Methods;
 
     [TestCaseSource(nameof(Methods))]
+    [Category(Tier.Slow)]
     public void A_token_is_good_for_who_has_the_key_and_for_its_time(string method)
     {
         string file =

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Loom.AspNetCore.Tests.Etcd.Tokens;
@@ -21,6 +22,7 @@ internal sealed class TokenFormTests
     public static IEnumerable<string> Methods => TokenKey.Methods;
 
     [TestCaseSource(nameof(Methods))]
+    [Category(Tier.Slow)]
     public void Tokens_of_an_older_member_are_valid_in_both_directions(string method)
     {
         HashAlgorithmName hash = new("SHA" + method[2..]);
