@@ -274,7 +274,9 @@ internal sealed class RestartTests
         }
 
         await using LoomStore again = await LoomStore.OpenAsync(options);
-        Assert.That(again.Status.Raft.CheckpointIndex, Is.EqualTo(last));
+
+        // The member may have applied an entry of its own before it closed.
+        Assert.That(again.Status.Raft.CheckpointIndex, Is.AtLeast(last));
         Assert.That(Enumerable.Range(0, Keys).Count(i => again.Get(Key(i)) is not null), Is.EqualTo(Keys));
     }
 
