@@ -270,13 +270,15 @@ internal sealed class RestartTests
         await using (LoomStore first = await LoomStore.OpenAsync(options))
         {
             await Task.WhenAll(Enumerable.Range(0, Keys).Select(i => first.PutAsync(Key(i), Key(i)).AsTask()));
+
+            // The member raises its feature level by an entry of its own, which must not come after the last one.
+            await Wait.UntilAsync(() => first.Status.Raft.FeatureLevel == first.Status.Raft.ProtocolVersion);
+            await Wait.UntilAsync(() => first.Status.Raft.AppliedIndex == first.Status.Raft.LastIndex);
             last = first.Status.Raft.AppliedIndex;
         }
 
         await using LoomStore again = await LoomStore.OpenAsync(options);
-
-        // The member may have applied an entry of its own before it closed.
-        Assert.That(again.Status.Raft.CheckpointIndex, Is.AtLeast(last));
+        Assert.That(again.Status.Raft.CheckpointIndex, Is.EqualTo(last));
         Assert.That(Enumerable.Range(0, Keys).Count(i => again.Get(Key(i)) is not null), Is.EqualTo(Keys));
     }
 
