@@ -16,6 +16,7 @@ internal static class DashboardJob
         JobDetails job = await RequireAsync(call);
         JsonObject response = DashboardJobs.Row(job.Info);
         response["error"] = DashboardJobs.Cut(job.Info.Error, LongestError);
+        response["failures"] = DashboardCall.List(job.Info.Failures.Select(Failure));
         response["concurrencyKey"] = DashboardJobs.Cut(job.Info.ConcurrencyKey);
         response["priority"] = job.Info.Priority;
         response["graph"] = job.Info.Graph;
@@ -42,6 +43,15 @@ internal static class DashboardJob
             throw DashboardRefusal.Wrong("The id of a job has 1 to 512 characters, and no control character.");
         }
     }
+
+    private static JsonObject Failure(JobFailure failure) =>
+        new()
+        {
+            ["attempt"] = failure.Attempt,
+            ["ended"] = failure.EndedAt.ToUnixTimeMilliseconds(),
+            ["worker"] = failure.Worker,
+            ["error"] = failure.Error,
+        };
 
     private static JsonObject? Value(ReadOnlyMemory<byte> bytes) =>
         bytes.IsEmpty

@@ -6,14 +6,15 @@ using Loom.Store.Jobs;
 
 namespace Loom.AspNetCore.Dashboard;
 
-/// <summary>Queues and lists of jobs, read from this replica.</summary>
+/// <summary>Queues, their schedules and their workers, read from this replica.</summary>
 internal static class DashboardJobs
 {
-    private const int Rows = 100;
+    private const int MostSchedules = 100;
     private const int MostClaims = 2000;
     private const int LongestText = 200;
+    private const int LongestId = 512;
 
-    // Reads of 500 jobs each, after which a search gives up.
+    // Reads of 500 jobs each, after which the read of a graph gives up.
     private const int MostReads = 40;
 
     /// <summary>All queues, or the one named <c>queue</c>: a user may have the right to read only that.</summary>
@@ -26,7 +27,6 @@ internal static class DashboardJobs
         foreach (LoomJobs queue in names.Select(name => Queue(name, QueueSurvey.Local(call.Store))))
         {
             QueueReport status = await QueueSurvey.OfAsync(call.Store, queue, call.Token);
-            IReadOnlyList<JobSchedule> schedules = await queue.ListSchedulesAsync(call.Token);
             rows.Add(
                 new JsonObject
                 {
@@ -39,9 +39,7 @@ internal static class DashboardJobs
                     ["paused"] = status.IsPaused,
                     ["limit"] = status.Limit,
                     ["stalled"] = status.StalledSeconds >= QueueReport.StalledTooLong,
-                    ["schedules"] = DashboardCall.List(
-                        schedules.Take(Rows).Select(plan => (JsonNode)$"{plan.Name}: {plan.Cron}")
-                    ),
+                    ["schedules"] = call.Store.Range(new(queue.Keys.Schedule.All) { CountOnly = true }).Count,
                 }
             );
         }
@@ -49,34 +47,24 @@ internal static class DashboardJobs
         return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = more };
     }
 
-    /// <summary>The first jobs of <c>queue</c> that are in <c>state</c>.</summary>
-    public static async Task<JsonObject> ListAsync(DashboardCall call)
+    /// <summary>The first schedules of <c>queue</c> by name.</summary>
+    public static JsonObject Schedules(DashboardCall call)
     {
-        JobState state = Enum.TryParse(call.Text("state"), ignoreCase: true, out JobState named)
-            ? named
-            : throw DashboardRefusal.Wrong("The state must be waiting, running, done, dead or cancelled.");
-        List<JsonNode> rows = [];
-        bool gaveUp = false;
-        try
-        {
-            // The search adds what has no mark: graphs that run, and jobs that an older version has ended.
-            IAsyncEnumerable<JobInfo> jobs = MarkedAsync(call, state)
-                .Concat(Queue(call, Bounded(call)).ListAsync(state, call.Token));
-            await foreach (JobInfo job in jobs.DistinctBy(job => job.Id).Take(Rows + 1))
+        JobKeys.Family family = Queue(call, QueueSurvey.Local(call.Store)).Keys.Schedule;
+        RangeResult page = call.Store.Range(new(family.All) { Limit = MostSchedules });
+        IEnumerable<JsonObject> rows = page
+            .Pairs.Select(pair => Timetable.Read(family.IdOf(pair.Key), pair.Value))
+            .OfType<JobSchedule>()
+            .Select(schedule => new JsonObject
             {
-                rows.Add(Row(job));
-            }
-        }
-        catch (OperationCanceledException) when (!call.Token.IsCancellationRequested)
-        {
-            gaveUp = true;
-        }
-
-        return new JsonObject
-        {
-            ["rows"] = DashboardCall.List(rows.Take(Rows)),
-            ["more"] = rows.Count > Rows || gaveUp,
-        };
+                ["name"] = Cut(schedule.Name),
+                ["cron"] = Cut(schedule.Cron),
+                ["zone"] = Cut(schedule.Options.TimeZone),
+                ["kind"] = Cut(schedule.Options.Kind),
+                ["next"] = schedule.Next.ToUnixTimeMilliseconds(),
+                ["last"] = Cut(schedule.LastJob, LongestId),
+            });
+        return new JsonObject { ["rows"] = DashboardCall.List(rows), ["more"] = page.More };
     }
 
     /// <summary>How many jobs each worker runs now. Null: there is no queue.</summary>
@@ -130,35 +118,6 @@ internal static class DashboardJobs
             ["ended"] = job.EndedAt?.ToUnixTimeMilliseconds(),
             ["error"] = Cut(job.Error)?.Split('\r', '\n')[0],
         };
-
-    /// <summary>The jobs that a key of their own marks. So one dead job is found among a million that are done.</summary>
-    private static async IAsyncEnumerable<JobInfo> MarkedAsync(DashboardCall call, JobState state)
-    {
-        LoomJobs queue = Queue(call, QueueSurvey.Local(call.Store));
-        JobKeys.Family? marks = state switch
-        {
-            JobState.Running => queue.Keys.Claim,
-            JobState.Dead => queue.Keys.Dead,
-            JobState.Cancelled => queue.Keys.Cancelled,
-            _ => null,
-        };
-        if (marks is null)
-        {
-            yield break;
-        }
-
-        foreach (KeyValue mark in call.Store.Range(new(marks.All) { Limit = Rows + 1, KeysOnly = true }).Pairs)
-        {
-            if (
-                marks.IdOf(mark.Key) is { } id
-                && (await queue.Reads.JobAsync(id, [], call.Token)).Job is { } job
-                && job.State == state
-            )
-            {
-                yield return job.ToInfo(queue.Name);
-            }
-        }
-    }
 
     private static LoomJobs Queue(string name, TransactionRunner run)
     {

@@ -179,7 +179,8 @@ internal sealed class LoomDashboard
             "leases" => await lists.LeasesAsync(call),
             "locks" => await lists.LocksAsync(call),
             "queues" => await DashboardJobs.QueuesAsync(call),
-            "jobs" => await DashboardJobs.ListAsync(call),
+            "jobs" => DashboardJobList.Read(call),
+            "schedules" => DashboardJobs.Schedules(call),
             "job" => await DashboardJob.ReadAsync(call),
             _ => throw new DashboardRefusal(
                 StatusCodes.Status404NotFound,

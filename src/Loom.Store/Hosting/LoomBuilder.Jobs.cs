@@ -112,7 +112,9 @@ public sealed partial class LoomBuilder
     /// <param name="cron">Five fields, or six with seconds first.</param>
     /// <param name="payload">The payload of each job.</param>
     /// <param name="options">Time zone, catching up, priority and attempts.</param>
-    /// <exception cref="ArgumentException">At once: a name, the expression or the time zone is wrong.</exception>
+    /// <exception cref="ArgumentException">
+    /// At once: a name, the expression or the time zone is wrong. At the host's start: its injected queue refuses the kind.
+    /// </exception>
     public LoomBuilder AddJobSchedule(
         string queue,
         string name,
@@ -124,7 +126,7 @@ public sealed partial class LoomBuilder
         Jobs.JobKeys.CheckName(queue, nameof(queue));
         JobSchedule schedule = Jobs.Timetable.Checked(name, cron, payload, options, TimeProvider.System.GetUtcNow());
         Services.AddSingleton<IHostedService>(provider => new JobScheduleService(
-            new LoomJobs(GetStore(provider), queue),
+            QueueFor(schedule, provider, queue),
             schedule,
             provider.GetService<ILoggerFactory>()?.CreateLogger(Jobs.JobEvents.Category) ?? NullLogger.Instance
         )
@@ -156,11 +158,37 @@ public sealed partial class LoomBuilder
         );
     }
 
+    /// <summary>Adds a recurring job whose payload is JSON, without reflection: for a trimmed or native program.</summary>
+    /// <exception cref="ArgumentException">As for a payload of bytes.</exception>
+    [OverloadResolutionPriority(-2)]
+    public LoomBuilder AddJobSchedule<T>(
+        string queue,
+        string name,
+        string cron,
+        T payload,
+        JsonTypeInfo<T> type,
+        JobScheduleOptions? options = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(payload);
+        return AddJobSchedule(
+            queue,
+            name,
+            cron,
+            Typed.PlainValues.OfJob(type).Serialize(payload),
+            JobScheduleOptions.For<T>(options)
+        );
+    }
+
     /// <summary>The queue of a service key: its name, or <c>STORE/NAME</c> for a keyed store. It knows the host's kinds.</summary>
     internal static LoomJobs QueueIn(IServiceProvider provider, string key)
     {
         int slash = key.LastIndexOf('/');
-        (string? store, string queue) = (slash < 0 ? null : key[..slash], key[(slash + 1)..]);
+        return QueueIn(provider, slash < 0 ? null : key[..slash], key[(slash + 1)..]);
+    }
+
+    private static LoomJobs QueueIn(IServiceProvider provider, string? store, string queue)
+    {
         QueueHandlers? own = provider.GetKeyedService<QueueHandlers>((store, queue));
         return new(StoreIn(provider, store), queue)
         {
@@ -172,6 +200,17 @@ public sealed partial class LoomBuilder
                     .SelectMany(other => other.Kinds ?? [], (other, kind) => (kind, other.ServiceKey))
                     .ToLookup(one => one.kind, one => one.ServiceKey),
         };
+    }
+
+    /// <summary>Handlers may be added after the schedule, so only a host that was built can check its kind.</summary>
+    private LoomJobs QueueFor(JobSchedule schedule, IServiceProvider provider, string queue)
+    {
+        LoomJobs jobs = QueueIn(provider, Name, queue);
+        jobs.RequireKnown(
+            schedule.Options.Kind,
+            $"add the schedule {schedule.Name} on those servers, or through new LoomJobs(store, queue).ScheduleAsync"
+        );
+        return jobs;
     }
 
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
@@ -210,7 +249,7 @@ public sealed partial class LoomBuilder
             Services.AddKeyedSingleton((Name, queue), handlers = new QueueHandlers(queue, Name));
             Services.AddSingleton(handlers);
             Services.AddSingleton<IHostedService>(provider => new JobWorkerService(
-                new LoomJobs(GetStore(provider), queue),
+                QueueIn(provider, Name, queue),
                 provider,
                 handlers
             )

@@ -56,7 +56,7 @@ internal sealed class Claimer(WorkerParts worker)
     private async ValueTask<JobRecord?> PrepareAsync(OpenJob job, CancellationToken token)
     {
         bool isTakeover = job.Record.State == JobState.Running;
-        JobRecord record = isTakeover ? job.Record.Orphaned() : job.Record;
+        JobRecord record = isTakeover ? job.Record.Orphaned(store.Time.GetUtcNow()) : job.Record;
         if (!record.HasAttemptsLeft || record.KillsWorkers)
         {
             await PutAsideAsync(job, isTakeover ? Died(record) : record, token).ConfigureAwait(false);
@@ -180,7 +180,9 @@ internal sealed class Claimer(WorkerParts worker)
         Operation[] writes = JobWrites.PutAside(keys, job.Id, dead);
         if ((await store.TransactAsync(new(Free(job), writes, []), null, token).ConfigureAwait(false)).Succeeded)
         {
-            await worker.DiedAsync(job.Id, dead, token).ConfigureAwait(false);
+            await worker
+                .Hooks.StartAsync(ending => worker.DiedAsync(job.Id, dead, ending), token)
+                .ConfigureAwait(false);
         }
     }
 

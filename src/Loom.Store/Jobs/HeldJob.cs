@@ -40,6 +40,8 @@ internal sealed class HeldJob : IAsyncDisposable
 
     public ILoomStore Store => worker.Store;
 
+    public LoomJobs Queue => worker.Queue;
+
     public JobKeys Keys => worker.Keys;
 
     public JobRecord Record { get; }
@@ -71,7 +73,7 @@ internal sealed class HeldJob : IAsyncDisposable
     public async ValueTask FailAsync(string error, Exception? cause, bool retry, CancellationToken token)
     {
         DateTimeOffset now = worker.Store.Time.GetUtcNow();
-        JobRecord failed = Record.Failed(error) with { Deaths = 0 };
+        JobRecord failed = Record.AttemptFailed(error, now);
         if (
             retry
             && Record.HasAttemptsLeft

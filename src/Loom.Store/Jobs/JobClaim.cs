@@ -155,9 +155,10 @@ public sealed class JobClaim : IAsyncDisposable
     /// no step becomes their graph. Nothing is written before the completion.
     /// </summary>
     /// <param name="steps">They wait only for each other. Their ids are this job's, then <c>/:</c>, then their names.</param>
-    /// <exception cref="ArgumentException">The steps wait in a cycle or for an unknown one.</exception>
+    /// <param name="anyKind">True: also kinds that only other servers handle. Default: a host refuses those, as in an enqueue.</param>
+    /// <exception cref="ArgumentException">The steps wait in a cycle or for an unknown one, or the host has no handler for one.</exception>
     /// <exception cref="InvalidOperationException">The job has ended, has added steps already, or may not add these.</exception>
-    public void AddSteps(JobGraph steps)
+    public void AddSteps(JobGraph steps, bool anyKind = false)
     {
         ArgumentNullException.ThrowIfNull(steps);
         RequireOpen();
@@ -169,6 +170,11 @@ public sealed class JobClaim : IAsyncDisposable
         if (wrong is not null)
         {
             throw new InvalidOperationException($"The job {Id} {wrong}. Nothing was added.");
+        }
+
+        foreach (string? kind in anyKind ? [] : steps.Kinds)
+        {
+            Held.Queue.RequireKnown(kind, "call AddSteps(steps, anyKind: true)");
         }
 
         Held.Steps = steps.IsEmpty ? null : steps.ToWrites(Held.Keys, Id, Held.Record, Held.Store.Time.GetUtcNow());

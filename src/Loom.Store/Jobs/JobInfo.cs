@@ -6,7 +6,8 @@ namespace Loom.Store;
 /// <param name="State">Where the job stands.</param>
 public sealed record JobInfo(string Queue, string Id, JobState State)
 {
-    private readonly Names after = new([]);
+    private readonly ByItems<string> after = new([]);
+    private readonly ByItems<JobFailure> failures = new([]);
 
     /// <summary>What the payload is, and so which handler runs the job. Null: it has no kind.</summary>
     public string? Kind { get; init; }
@@ -54,10 +55,17 @@ public sealed record JobInfo(string Queue, string Id, JobState State)
     /// <summary>Why the last failed attempt failed, in at most 2,000 characters. Null: none has failed.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Makes two infos equal whose lists have the same names.</summary>
-    private readonly record struct Names(IReadOnlyList<string> Items)
+    /// <summary>The last ten attempts that failed or were lost with their worker, oldest first.</summary>
+    public IReadOnlyList<JobFailure> Failures
     {
-        public bool Equals(Names other) => Items.SequenceEqual(other.Items);
+        get => failures.Items;
+        init => failures = new(value);
+    }
+
+    /// <summary>Makes two infos equal whose lists have the same items.</summary>
+    private readonly record struct ByItems<T>(IReadOnlyList<T> Items)
+    {
+        public bool Equals(ByItems<T> other) => Items.SequenceEqual(other.Items);
 
         public override int GetHashCode() => Items.Count;
     }

@@ -11,6 +11,10 @@ internal sealed record JobRecord
     public static readonly TimeSpan LongestWait = TimeSpan.FromDays(36_500);
     private const int LongestError = 2_000;
 
+    // Each claim writes the whole record again, and each worker keeps it in memory.
+    private const int FailuresKept = 10;
+    private const int LongestInFailure = 200;
+
     // A worker that dies once says nothing about its jobs (J4).
     private const int DeathsBeforeAlone = 2;
     private const int DeathsBeforeDead = 4;
@@ -41,6 +45,9 @@ internal sealed record JobRecord
     public string? Worker { get; init; }
 
     public string? Error { get; init; }
+
+    /// <summary>Null: no attempt has failed. A worker of an older version drops these when it writes the record.</summary>
+    public IReadOnlyList<JobFailure>? Failures { get; init; }
 
     /// <summary>The claim that completed the job. By it a worker that got no response recognises its own write.</summary>
     public long Claim { get; init; }
@@ -117,7 +124,21 @@ internal sealed record JobRecord
         };
 
     /// <summary>The worker of the last attempt has died.</summary>
-    public JobRecord Orphaned() => this with { State = JobState.Waiting, Deaths = Deaths + 1 };
+    public JobRecord Orphaned(DateTimeOffset now) =>
+        this with
+        {
+            State = JobState.Waiting,
+            Deaths = Deaths + 1,
+            Failures = FailuresWith("The worker died, or lost its lease.", now),
+        };
+
+    /// <summary>The worker has reported this, so the row of deaths ends.</summary>
+    public JobRecord AttemptFailed(string error, DateTimeOffset now) =>
+        Failed(error) with
+        {
+            Deaths = 0,
+            Failures = FailuresWith(error, now),
+        };
 
     public JobRecord TakenOver() => this with { Takeovers = Takeovers + 1 };
 
@@ -126,11 +147,7 @@ internal sealed record JobRecord
 
     public JobRecord WaitingUntil(DateTimeOffset? due) => this with { State = JobState.Waiting, DueAt = due };
 
-    public JobRecord Failed(string error) =>
-        this with
-        {
-            Error = error.Length <= LongestError ? error : error[..LongestError],
-        };
+    public JobRecord Failed(string error) => this with { Error = Cut(error, LongestError) };
 
     public JobRecord Ended(JobState state, DateTimeOffset now) =>
         this with
@@ -168,5 +185,21 @@ internal sealed record JobRecord
             Graph = IsStep ? JobKeys.GraphOf(id) : null,
             IsGraph = IsGraph,
             After = After ?? [],
+            Failures = Failures is null ? [] : [.. LastFailures(FailuresKept)],
         };
+
+    private static string Cut(string text, int most) => text.Length <= most ? text : text[..most];
+
+    private static string FirstLine(string? text) =>
+        Cut((text ?? "").TrimStart(), LongestInFailure).Split('\r', '\n')[0];
+
+    private JobFailure[] FailuresWith(string error, DateTimeOffset now) =>
+        [.. LastFailures(FailuresKept - 1), new(Attempts, now, FirstLine(Worker), FirstLine(error))];
+
+    /// <summary>Another program may have written the record, with nulls and without bounds.</summary>
+    private IEnumerable<JobFailure> LastFailures(int count) =>
+        (Failures ?? [])
+            .OfType<JobFailure>()
+            .TakeLast(count)
+            .Select(one => one with { Worker = FirstLine(one.Worker), Error = FirstLine(one.Error) });
 }

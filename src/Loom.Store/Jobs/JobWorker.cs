@@ -16,8 +16,11 @@ public sealed class JobWorker : IAsyncDisposable
     // among so many at most.
     private const int WidestChoice = 256;
 
+    private const int HooksAtOnce = 64;
+
     private readonly Claimer claimer;
     private readonly Task background;
+    private readonly Task hooks;
     private readonly IdleWait idle;
     private readonly WorkerProbe probe;
     private readonly IDisposable? watched;
@@ -37,16 +40,18 @@ public sealed class JobWorker : IAsyncDisposable
     {
         Parts = new WorkerParts(
             store,
-            queue.Keys,
+            queue,
             options,
             new QueueView(store, queue, options.Kinds),
             new WorkerLease(store, options),
+            new RunningHooks(HooksAtOnce, stop.Token),
             options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
         );
         claimer = new Claimer(Parts);
         idle = new IdleWait(Parts.View.JobsChanged, store.Time);
         QueueUpkeep upkeep = new(Parts);
         probe = new WorkerProbe(Parts, upkeep, idle);
+        hooks = Parts.Hooks.DrainAsync();
         watched = (store.Time as IBrakedClock)?.Watch(probe);
         background = Task.WhenAll(Parts.View.FollowAsync(stop.Token), upkeep.RunAsync(stop.Token));
     }
@@ -71,6 +76,7 @@ public sealed class JobWorker : IAsyncDisposable
         await stop.CancelAsync().ConfigureAwait(false);
         await background.ConfigureAwait(false);
         await Parts.Lease.DisposeAsync().ConfigureAwait(false);
+        await hooks.ConfigureAwait(false);
     }
 
     /// <summary>The load of the runner that uses this worker.</summary>

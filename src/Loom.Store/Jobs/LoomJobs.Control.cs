@@ -22,29 +22,9 @@ public sealed partial class LoomJobs
 
         Operation[]? Retry(StoredJob job)
         {
-            JobRecord record = job.Record with { DueAt = null };
-            bool hasFailed = job.State is JobState.Dead or JobState.Cancelled;
-            graph = record.IsStep && hasFailed ? JobKeys.GraphOf(job.Id) : null;
-            if ((job.State != JobState.Waiting && !hasFailed) || (record.IsStep && (hasFailed || job.IsParked)))
-            {
-                return null;
-            }
-
-            record = hasFailed ? record.Revived() : record;
-            Operation[] placed = record.IsGraph
-                ? JobWrites.Park(
-                    Keys,
-                    job.Id,
-                    record with
-                    {
-                        State = JobState.Running,
-                        Round = record.Round + (hasFailed ? 1 : 0),
-                        Error = null,
-                    },
-                    time.GetUtcNow()
-                )
-                : JobWrites.Release(Keys, job.Id, record);
-            return [.. JobWrites.Revive(Keys, job.Id), .. placed];
+            graph = job.Record.IsStep && HasFailed(job) ? JobKeys.GraphOf(job.Id) : null;
+            bool waits = job.State == JobState.Waiting;
+            return (job.Record.IsStep ? waits && !job.IsParked : waits || HasFailed(job)) ? MakeDue(job) : null;
         }
     }
 
@@ -122,21 +102,7 @@ public sealed partial class LoomJobs
             );
         }
 
-        long removed = 0;
-        List<Transaction> some = [];
-        await foreach (
-            StoredJob job in Reads.JobsAsync(state, family => family.All, 0, cancellationToken).ConfigureAwait(false)
-        )
-        {
-            some.AddRange(job.Record.IsStep ? [] : [JobMoves.When(job, JobMoves.Forget(Keys, job))]);
-            if (some.Count == JobBatches.MostInEntry)
-            {
-                removed += await JobBatches.RunAsync(run, some, cancellationToken).ConfigureAwait(false);
-                some.Clear();
-            }
-        }
-
-        return removed + await JobBatches.RunAsync(run, some, cancellationToken).ConfigureAwait(false);
+        return await ChangeAllAsync(state, job => JobMoves.Forget(Keys, job), cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>From now on the store refuses each claim, on all servers. Jobs that run go on, and new ones are taken in.</summary>
@@ -185,6 +151,52 @@ public sealed partial class LoomJobs
             IsPaused = Control(Keys.Paused) is not null,
             Limit = Control(Keys.Limit) is { } limit ? QueueMirror.LimitOf(limit) : null,
         };
+    }
+
+    /// <summary>Retries all jobs and graphs that were dead when the call began, in several transactions. Returns how many.</summary>
+    internal ValueTask<long> RetryDeadAsync(CancellationToken token) => ChangeAllAsync(JobState.Dead, MakeDue, token);
+
+    private static bool HasFailed(StoredJob job) => job.State is JobState.Dead or JobState.Cancelled;
+
+    private Operation[] MakeDue(StoredJob job)
+    {
+        JobRecord record = (HasFailed(job) ? job.Record.Revived() : job.Record) with { DueAt = null };
+        Operation[] placed = record.IsGraph
+            ? JobWrites.Park(
+                Keys,
+                job.Id,
+                record with
+                {
+                    State = JobState.Running,
+                    Round = record.Round + (HasFailed(job) ? 1 : 0),
+                    Error = null,
+                },
+                time.GetUtcNow()
+            )
+            : JobWrites.Release(Keys, job.Id, record);
+        return [.. JobWrites.Revive(Keys, job.Id), .. placed];
+    }
+
+    /// <summary>Leaves out steps, and jobs that have changed since they were read.</summary>
+    private async ValueTask<long> ChangeAllAsync(
+        JobState state,
+        Func<StoredJob, Operation[]> change,
+        CancellationToken token
+    )
+    {
+        long changed = 0;
+        List<Transaction> some = [];
+        await foreach (StoredJob job in Reads.JobsAsync(state, family => family.All, 0, token).ConfigureAwait(false))
+        {
+            some.AddRange(job.Record.IsStep ? [] : [JobMoves.When(job, change(job))]);
+            if (some.Count == JobBatches.MostInEntry)
+            {
+                changed += await JobBatches.RunAsync(run, some, token).ConfigureAwait(false);
+                some.Clear();
+            }
+        }
+
+        return changed + await JobBatches.RunAsync(run, some, token).ConfigureAwait(false);
     }
 
     /// <summary>Workers do the same by the graph's timer, so a caller that dies here leaves nothing half done.</summary>

@@ -97,6 +97,28 @@ public sealed partial class LoomJobs
         return [.. all.Select(job => job.Id)];
     }
 
+    /// <summary>Refuses a kind that the host does not handle in this queue.</summary>
+    /// <param name="kind">Null: the job has none.</param>
+    /// <param name="escape">What the caller does for a kind that only other servers handle.</param>
+    internal void RequireKnown(string? kind, string escape = "enqueue through new LoomJobs(store, queue)")
+    {
+        if (kind is not null && QueuesOfKinds?[kind].FirstOrDefault() is { } other)
+        {
+            throw new ArgumentException(
+                $"This host handles the kind '{kind}' in the queue {other}, and this is the queue {Name}. Nothing was written. "
+                    + $"Use that queue, for example as [FromKeyedServices(\"{other}\")] LoomJobs. If other servers handle it in {Name}, {escape}."
+            );
+        }
+
+        if (KnownKinds?.Contains(kind ?? "") == false)
+        {
+            throw new ArgumentException(
+                $"This host has no handler in the queue {Name} for {(kind is null ? "jobs without a kind" : $"the kind '{kind}'")}. Nothing was written. "
+                    + $"It has: {string.Join(", ", KnownKinds.Order(StringComparer.Ordinal))}. Add one with AddJobHandler. If only other servers have it, {escape}."
+            );
+        }
+    }
+
     private static string IdOf(JobOptions options) => options.Key ?? Guid.CreateVersion7().ToString("N");
 
     /// <summary>Not nested: the branch of the whole transaction survives a retry, and its results do not (P2).</summary>
@@ -146,24 +168,5 @@ public sealed partial class LoomJobs
                 Success = [.. own.Success, .. JobWrites.ClearSteps(Keys, id), graph.ToWrites(Keys, id, record, now)],
             }
         );
-    }
-
-    private void RequireKnown(string? kind)
-    {
-        if (kind is not null && QueuesOfKinds?[kind].FirstOrDefault() is { } other)
-        {
-            throw new ArgumentException(
-                $"This host handles the kind '{kind}' in the queue {other}, and this is the queue {Name}. Nothing was written. "
-                    + $"Ask for [FromKeyedServices(\"{other}\")] LoomJobs. If other servers handle it in {Name}, enqueue through new LoomJobs(store, queue)."
-            );
-        }
-
-        if (KnownKinds?.Contains(kind ?? "") == false)
-        {
-            throw new ArgumentException(
-                $"This host has no handler in the queue {Name} for {(kind is null ? "jobs without a kind" : $"the kind '{kind}'")}. Nothing was written. "
-                    + $"It has: {string.Join(", ", KnownKinds.Order(StringComparer.Ordinal))}. Add one with AddJobHandler. If only other servers have it, enqueue through new LoomJobs(store, queue)."
-            );
-        }
     }
 }

@@ -74,6 +74,15 @@ public sealed partial class LoomJobs
         return all;
     }
 
+    /// <summary>The write that enqueues a job of a schedule now. Null: there is no such schedule.</summary>
+    internal async ValueTask<Transaction?> PrepareTriggerAsync(string name, CancellationToken token)
+    {
+        TransactionResult read = await run(new([], [Keys.Schedule.Get(name)], []), token).ConfigureAwait(false);
+        return JobReads.PairOf(read.Results[0]) is { } pair && Timetable.Read(name, pair.Value) is { } schedule
+            ? Timetable.Trigger(Keys, schedule, pair.ModRevision.Number, time.GetUtcNow())
+            : null;
+    }
+
     /// <summary>Returns the schedule as it is stored afterwards.</summary>
     private async ValueTask<JobSchedule?> StoreAsync(JobSchedule asked, bool once, CancellationToken token)
     {

@@ -100,6 +100,30 @@ internal static class Timetable
         return new Transaction([ModRevision(key) == modRevision], fire, []);
     }
 
+    /// <summary>
+    /// Enqueues one more job, and keeps the next time. It fails if the schedule has changed, or skips while its last job is open.
+    /// </summary>
+    public static Transaction Trigger(JobKeys keys, JobSchedule schedule, long modRevision, DateTimeOffset now)
+    {
+        // With the milliseconds, the id cannot take the place of a job that falls due.
+        string id = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{schedule.Name}@{now.UtcDateTime:yyyy-MM-ddTHH:mm:ss.fff}Z"
+        );
+        Compare[] lastHasEnded = schedule is { Options.SkipIfRunning: true, LastJob: { } last }
+            ? [Missing(keys.Open[last]), Missing(keys.Parked[last])]
+            : [];
+        JobRecord job = schedule.Options.ForJobs().ToRecord(now);
+        return new Transaction(
+            [ModRevision(keys.Schedule[schedule.Name]) == modRevision, .. lastHasEnded],
+            [
+                keys.Schedule.Put(schedule.Name, ToBytes(schedule with { LastJob = id })),
+                new NestedOperation(JobWrites.Enqueue(keys, id, job, schedule.Payload)),
+            ],
+            []
+        );
+    }
+
     /// <summary>Cronos wants both days to match, and crontab either. A schedule that is stored already goes on.</summary>
     private static void RequireOneKindOfDay(string cron)
     {

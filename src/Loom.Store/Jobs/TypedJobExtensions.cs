@@ -104,6 +104,26 @@ public static partial class TypedJobExtensions
                 cancellationToken
             );
 
+    /// <summary>Adds or changes a recurring job.</summary>
+    [OverloadResolutionPriority(-2)]
+    public static ValueTask<JobSchedule> ScheduleAsync<T>(
+        this LoomJobs queue,
+        string name,
+        string cron,
+        T payload,
+        JsonTypeInfo<T> type,
+        JobScheduleOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        Checked(queue)
+            .ScheduleAsync(
+                name,
+                cron,
+                PlainValues.OfJob(type).Write(payload),
+                JobScheduleOptions.For<T>(options),
+                cancellationToken
+            );
+
     /// <summary>The job's payload.</summary>
     /// <exception cref="LoomException">The payload is no value of this type, or the job is of another kind.</exception>
     [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]

@@ -5,13 +5,16 @@ namespace Loom.Store.Jobs;
 /// <summary>What a worker and its claims share.</summary>
 internal sealed record WorkerParts(
     ILoomStore Store,
-    JobKeys Keys,
+    LoomJobs Queue,
     JobWorkerOptions Options,
     QueueView View,
     WorkerLease Lease,
+    RunningHooks Hooks,
     ILogger Log
 )
 {
+    public JobKeys Keys => Queue.Keys;
+
     /// <summary>How many claims, and how many completions, may be under way. Few make the entries full.</summary>
     public int Senders => SendersOf(Options);
 

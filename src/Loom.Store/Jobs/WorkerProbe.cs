@@ -35,7 +35,9 @@ internal sealed class WorkerProbe(WorkerParts worker, QueueUpkeep upkeep, IdleWa
             if (withHandlers && Load is not null)
             {
                 DateTimeOffset claim =
-                    Load.IsIdle && claims.IdleUntil() is var next && Load.IsIdle ? next : DateTimeOffset.MinValue;
+                    Load.IsIdle && claims.IdleUntil() is var next && Load.IsIdle && worker.Hooks.IsIdle
+                        ? next
+                        : DateTimeOffset.MinValue;
                 until = claim < until ? claim : until;
             }
 

@@ -43,6 +43,7 @@ internal sealed class JobCommandTests
             Is.EqualTo(new CommandRun(0, Dead + "reports\tdaily\twaiting\t0/30\t2\t\t\t\t\n", ""))
         );
         Assert.That((await RunAsync("list", "--state", "dead")).Output, Is.EqualTo(Dead));
+        Assert.That((await RunAsync("list", "--kind", "Send")).Output, Is.EqualTo(Dead));
         Assert.That((await RunAsync("list", "mail")).Output, Is.EqualTo(Dead));
         Assert.That(
             await RunAsync("list", "--limit", "1"),
@@ -51,9 +52,14 @@ internal sealed class JobCommandTests
         Assert.That(
             (await RunAsync("show", "mail", "7")).Output,
             Does.EndWith("payload\tto ann\nprogress\t\\xff\nerror\tno route\nerror\t   at Send()\n")
+                .And.Match(@"\nfailure\tattempt 1 at \S+Z on w1: no route\n")
         );
         using JsonDocument shown = JsonDocument.Parse((await RunAsync("show", "mail", "7", "-o", "json")).Output);
         Assert.That(shown.RootElement.GetProperty("progress_base64").GetString(), Is.EqualTo("/w=="));
+        Assert.That(
+            shown.RootElement.GetProperty("failures")[0].GetProperty("error").GetString(),
+            Is.EqualTo("no route")
+        );
         using JsonDocument listed = JsonDocument.Parse((await RunAsync("list", "-o", "json")).Output);
         Assert.That(listed.RootElement.GetProperty("jobs").GetArrayLength(), Is.EqualTo(2));
 

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Text.Json.Serialization;
 using Loom.Testing;
+using Loom.TestSupport;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -9,7 +11,7 @@ using static Loom.Store.Tests.Jobs.JobTesting;
 namespace Loom.Store.Tests.Jobs;
 
 /// <summary>Hosts of two versions of an application: their handlers, middleware and schedules.</summary>
-internal sealed class JobKindTests
+internal sealed partial class JobKindTests
 {
     private ConcurrentQueue<string> calls = [];
 
@@ -75,6 +77,60 @@ internal sealed class JobKindTests
         Assert.That(Keys(test.Store), Is.Empty);
 
         await host.Services.GetRequiredKeyedService<LoomJobs>("all").EnqueueAsync(new CreateVm("a"));
+        await host.StopAsync();
+    }
+
+    [TestCase("vms", "no handler in the queue vms for the kind 'vm.delete'")]
+    [TestCase("default", "handles the kind 'vm.delete' in the queue cleanup")]
+    public async Task A_host_does_not_start_with_a_schedule_whose_kind_it_would_refuse(string queue, string why)
+    {
+        await using LoomTestStore test = new();
+        Assert.That(
+            () =>
+                StartAsync(test, loom =>
+                    loom.AddJobSchedule(queue, "s", "@daily", new DeleteVm("a"))
+                        .AddJobHandler<Creator>("vms")
+                        .AddJobHandler<Both>("cleanup")
+                ),
+            Throws
+                .ArgumentException.With.Message.Contain(why)
+                .And.Message.Contain("add the schedule s on those servers")
+        );
+        Assert.That(Keys(test.Store), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_handler_adds_a_step_of_an_unknown_kind_only_if_it_says_so()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom => loom.AddJobHandler<Planner>());
+        LoomJobs jobs = host.Services.GetRequiredService<LoomJobs>();
+        await jobs.EnqueueAsync(new CreateVm("checked"), new() { Key = "a", MaxAttempts = 1 });
+        await jobs.EnqueueAsync(new CreateVm("any"), new() { Key = "b" });
+        await test.RunJobsAsync();
+
+        Assert.That(
+            (await jobs.InfoAsync("a")).Error,
+            Does.Contain("for the kind 'vm.delete'").And.Contain("AddSteps(steps, anyKind: true)")
+        );
+        Assert.That(await jobs.IdsAsync(JobState.Waiting), Is.EqualTo((string[])["b/:delete"]));
+        await host.StopAsync();
+    }
+
+    [Test]
+    public async Task A_schedule_writes_its_payload_with_the_given_type_information()
+    {
+        await using LoomTestStore test = new();
+        using IHost host = await StartAsync(test, loom =>
+            loom.AddJobSchedule("q", "host", "@daily", new CreateVm("a"), Json.Default.CreateVm)
+        );
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.ScheduleAsync("call", "@daily", new CreateVm("a"), Json.Default.CreateVm);
+        await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 2, "both are stored");
+        Assert.That(
+            (await jobs.ListSchedulesAsync()).Select(one => (one.Options.Kind, S(one.Payload))),
+            Has.All.EqualTo(("CreateVm", """{"NAME":"a"}"""))
+        );
         await host.StopAsync();
     }
 
@@ -175,6 +231,21 @@ internal sealed class JobKindTests
     {
         public Task RunAsync(DeleteVm payload, JobClaim job, CancellationToken cancellationToken) =>
             Note(Calls, $"delete {payload.Name}");
+    }
+
+    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseUpper)]
+    [JsonSerializable(typeof(CreateVm))]
+    private sealed partial class Json : JsonSerializerContext;
+
+    private sealed class Planner : IJobHandler<CreateVm>
+    {
+        public Task RunAsync(CreateVm payload, JobClaim job, CancellationToken cancellationToken)
+        {
+            JobGraph steps = new();
+            steps.Add("delete", new DeleteVm(payload.Name));
+            job.AddSteps(steps, anyKind: payload.Name == "any");
+            return Task.CompletedTask;
+        }
     }
 
     private sealed class Untyped(ConcurrentQueue<string> calls) : IJobHandler

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Loom.Page.Tests.Support;
 using Loom.Store;
 using Microsoft.Playwright;
@@ -12,6 +13,8 @@ namespace Loom.Page.Tests;
 [TestFixture]
 internal sealed class JobTests : BrowserTest
 {
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1);
+
     [Test]
     public async Task An_operator_finds_a_dead_job_retries_it_pauses_its_queue_and_cancels_it()
     {
@@ -35,6 +38,7 @@ internal sealed class JobTests : BrowserTest
         await Link("1 dead in mail").ClickAsync();
         await Link(@"a/b?c#\xe2\x80\xae").ClickAsync();
         await Expect(Group("Last error")).ToHaveTextAsync("<i>no route</i> at Send()");
+        await Expect(Rows("Failed attempts")).ToHaveTextAsync(new Regex("^1.*east1@east1<i>no route</i>$"));
         await Expect(Group("Payload")).ToContainTextAsync("<b>ann</b>xxx");
         await Expect(Group("Progress")).ToContainTextAsync("\"sent\": 2");
         await Expect(View).ToContainTextAsync("Only the first 64 KiB of 293 KiB");
@@ -46,6 +50,77 @@ internal sealed class JobTests : BrowserTest
         await ActAsync("Pause queue", async () => (await mail.GetStatusAsync()).IsPaused);
         await Expect(Rows("Queues")).ToContainTextAsync("paused");
         await ActAsync("Resume queue", async () => !(await mail.GetStatusAsync()).IsPaused);
+    }
+
+    [Test]
+    public async Task An_operator_pages_filters_by_kind_and_tells_scheduled_jobs_from_retrying_ones()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomJobs mail = new(fleet["east1"], "mail");
+        await mail.EnqueueAsync(default, new() { Key = "failed", Kind = "Send" });
+        await using (JobWorker worker = mail.OpenWorker(new() { TimeToLive = Day, RetryPolicy = (_, _) => Day }))
+        {
+            await (await worker.ClaimAsync()).FailAsync("no");
+        }
+
+        await mail.EnqueueAsync(default, new() { Key = "later", Delay = Day });
+        await mail.EnqueueManyAsync(
+            Enumerable.Range(0, 101).Select(i => (ReadOnlyMemory<byte>.Empty, (JobOptions?)new() { Key = $"{i:D3}" }))
+        );
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=waiting");
+        await Expect(Rows("Jobs", "a worker")).ToHaveCountAsync(100);
+        await Link("Next page").ClickAsync();
+        await Expect(Rows("Jobs"))
+            .ToHaveTextAsync([new Regex("^100"), new("^failed.*its next attempt"), new("^later.*its time")]);
+        await Expect(Link("Next page")).ToHaveCountAsync(0);
+
+        await Link("scheduled").ClickAsync();
+        await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^later")]);
+        await Link("retrying").ClickAsync();
+        await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^failed")]);
+        await Link("waiting").ClickAsync();
+        await Expect(Rows("Jobs")).ToHaveCountAsync(100);
+        await Tab.GetByLabel("Only this kind").FillAsync("Send");
+        await Button("Filter").ClickAsync();
+        await Expect(Rows("Jobs")).ToHaveTextAsync([new Regex("^failed")]);
+
+        using Calls calls = new(fleet.Url("east1"));
+        string foreign = $$"""{"queue":"mail","state":"waiting","after":"{{Calls.Base64("a")}}"}""";
+        Assert.That(await calls.StatusAsync("jobs", foreign), Is.EqualTo(HttpStatusCode.BadRequest));
+    }
+
+    [TestCase("Retry all dead jobs", 2)]
+    [TestCase("Delete all dead jobs", 0)]
+    public async Task An_operator_acts_on_all_dead_jobs(string button, int waiting)
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomJobs mail = new(fleet["east1"], "mail");
+        await using JobWorker worker = mail.OpenWorker(new() { TimeToLive = Day });
+        for (int i = 0; i < 2; i++)
+        {
+            await mail.EnqueueAsync(default);
+            await (await worker.ClaimAsync()).FailAsync("no", retry: false);
+        }
+
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs?state=dead");
+        await Expect(Rows("Jobs")).ToHaveCountAsync(2);
+        await ActAsync(button, async () => await mail.GetStatusAsync() == new JobQueueStatus { Waiting = waiting });
+    }
+
+    [Test]
+    public async Task An_operator_runs_a_schedule_now_unless_it_skips_for_its_last_job()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        LoomJobs mail = new(fleet["east1"], "mail");
+        JobSchedule before = await mail.ScheduleAsync("year", "@yearly", Bytes("all"), new() { SkipIfRunning = true });
+        await Tab.GotoAsync(fleet.Url("east1") + "#/jobs");
+        await ActAsync("Run now", async () => (await mail.GetStatusAsync()).Waiting == 1);
+
+        JobSchedule after = (await mail.ListSchedulesAsync()).Single();
+        Assert.That(after with { LastJob = null }, Is.EqualTo(before));
+        Assert.That((await mail.GetAsync(after.LastJob!))!.Payload.ToArray(), Is.EqualTo(Bytes("all")));
+        await Button("Run now").ClickAsync();
+        await Expect(Tab.Locator("dialog")).ToContainTextAsync("skips while its last job waits or runs");
     }
 
     [Test]
@@ -112,12 +187,17 @@ internal sealed class JobTests : BrowserTest
         using Calls calls = new(fleet.Url("east1"));
         JsonNode list = await calls.AskAsync("jobs", """{"queue":"mail","state":"dead"}""");
         Assert.That(list["rows"]!.AsArray().Select(row => (string?)row!["id"]), Is.EqualTo((string[])["z"]));
+
+        // The next page goes on with the search, and does not find the job again.
+        list = await calls.AskAsync("jobs", $$"""{"queue":"mail","state":"dead","after":"{{list["next"]}}"}""");
+        Assert.That((list["rows"]!.AsArray().Count, list["next"]), Is.EqualTo((0, (JsonNode?)null)));
     }
 
     [TestCase("""{"action":"retry","queue":"mail","id":"now","apply":true}""", HttpStatusCode.Conflict)]
     [TestCase("""{"action":"cancel","queue":"mail","id":"none","apply":true}""", HttpStatusCode.NotFound)]
     [TestCase("""{"action":"cancel","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
     [TestCase("""{"action":"pause","queue":"a/b","apply":true}""", HttpStatusCode.BadRequest)]
+    [TestCase("""{"action":"trigger","queue":"mail","id":"none","apply":true}""", HttpStatusCode.NotFound)]
     [TestCase("""{"action":"purge","queue":"mail","apply":true}""", HttpStatusCode.BadRequest)]
     public async Task What_cannot_be_done_is_refused(string body, HttpStatusCode status)
     {

@@ -29,6 +29,7 @@ internal sealed class UserTests : BrowserTest
             "history",
             "queues",
             "jobs",
+            "schedules",
             "job",
             "steer",
             "events",

@@ -17,6 +17,7 @@ export const job = ({ queue = "", id = "" }) => ({
   ],
   body: (job) => [
     job.steps && steps(queue, job),
+    job.failures.length > 0 && failures(job),
     h(
       "div.halves",
       facts(queue, job),
@@ -62,6 +63,20 @@ function facts(queue, job) {
       job.state === "waiting" && job.due > Date.now() && action("Run now", request("retry")),
       ["waiting", "running"].includes(job.state) && action("Cancel job", request("cancel")),
     ),
+  );
+}
+
+function failures(job) {
+  const columns = [
+    ["Attempt", (one) => count(one.attempt), "number"],
+    ["Ended", (one) => moment(one.ended)],
+    ["Worker", (one) => visible(one.worker)],
+    ["Error", (one) => visible(one.error), "prose"],
+  ];
+  return card(
+    "Failed attempts",
+    table("Failed attempts", columns, job.failures.toReversed()),
+    job.failures.length === 10 && h("p.foot", "A job keeps only its last ten."),
   );
 }
 

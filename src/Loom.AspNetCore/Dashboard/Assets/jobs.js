@@ -1,4 +1,4 @@
-// The queues, who runs their jobs, and the jobs of one queue in one state.
+// The queues, who runs their jobs, and the schedules and jobs of one queue.
 import { h, card, table, heading, route, badge, field, form } from "./dom.js";
 import { count, clock, moment } from "./format.js";
 import { call } from "./api.js";
@@ -8,6 +8,9 @@ import { steer } from "./actions.js";
 
 export const TONES = { running: "lead", waiting: "plain", dead: "bad", cancelled: "warn", done: "good" };
 const STATES = Object.keys(TONES);
+// Scheduled and retrying jobs are among the waiting ones.
+const LISTS = ["running", "waiting", "scheduled", "retrying", "dead", "cancelled", "done"];
+const WAITS = { retry: "its next attempt", time: "its time", steps: "other steps", worker: "a worker" };
 
 /** Applications choose ids, kinds and errors. Invisible letters in them become escapes, as in keys. */
 export const visible = (text) => show(new TextEncoder().encode(text));
@@ -18,7 +21,7 @@ export const action = (text, request) =>
   cluster.now.root &&
   h("button", { type: "button", onclick: () => steer(`${text}: ${visible(request.id ?? request.queue)}`, request) }, text);
 
-export const jobs = ({ queue, state = "running" }) => ({
+export const jobs = ({ queue, state = "running", kind, after }) => ({
   title: "Jobs",
   every: 2000,
   load: async () => {
@@ -29,7 +32,8 @@ export const jobs = ({ queue, state = "running" }) => ({
     const name = queue ?? queues.rows[0]?.name;
     if (!name) return { queues };
     const chosen = queues.rows.find((row) => row.name === name) ?? (await call("queues", { queue: name })).rows[0];
-    return { queues, chosen, list: await call("jobs", { queue: name, state }) };
+    const list = await call("jobs", { queue: name, state, kind, after });
+    return { queues, chosen, list, schedules: chosen.schedules > 0 && (await call("schedules", { queue: name })) };
   },
   head: () => heading("Jobs", "When a worker dies, its lease ends, and other workers take its jobs over."),
   help: () =>
@@ -39,39 +43,84 @@ export const jobs = ({ queue, state = "running" }) => ({
       field("Queue", { name: "queue" }),
       h("button", "Show"),
     ),
-  body: ({ queues, chosen, list }) => [queueCard(queues), chosen && jobCard(chosen, state, list), workerCard()],
+  body: ({ queues, chosen, list, schedules }) => [
+    queueCard(queues),
+    chosen && jobCard(chosen, { state, kind, after }, list),
+    schedules && scheduleCard(chosen.name, schedules),
+    workerCard(),
+  ],
 });
 
-function jobCard(chosen, state, list) {
+function jobCard(chosen, { state, kind, after }, list) {
   const queue = chosen.name;
+  const hasEnded = ["dead", "cancelled", "done"].includes(state);
   const columns = [
     ["Job", (job) => jobLink(queue, job.id)],
     ["Worker", (job) => visible(job.worker ?? "–")],
     ["Attempts", attempts, "number"],
     ["Kind", (job) => [job.kind ? visible(job.kind) : !job.isGraph && "–", job.isGraph && [" ", badge("plain", "graph")]]],
     ["Created", (job) => moment(job.created)],
-    ["waiting", "running"].includes(state)
-      ? ["Due", (job) => (job.due > Date.now() + 43_200_000 ? moment : clock)(job.due)]
-      : ["Ended", (job) => moment(job.ended)],
+    state === "waiting" && ["Waits for", (job) => WAITS[job.waitsFor]],
+    hasEnded
+      ? ["Ended", (job) => moment(job.ended)]
+      : ["Due", (job) => (job.due > Date.now() + 43_200_000 ? moment : clock)(job.due)],
     ["Last error", (job) => visible(job.error ?? "–"), "prose"],
   ];
-  const choice = (one) =>
-    h("a", { href: route("jobs", { queue, state: one }), "aria-current": one === state && "true" }, one);
+  const address = (changes) => route("jobs", { queue, state, kind, ...changes });
+  const choice = (one) => h("a", { href: address({ state: one }), "aria-current": one === state && "true" }, one);
+  const empty = list.next
+    ? "None was found among 20,000 jobs. The next page searches further."
+    : kind || after
+      ? "No such job was found."
+      : `No job is ${state}.`;
   return card(
     `Jobs of ${visible(queue)}`,
     h(
       "div.heading",
-      h("div.choices", STATES.map(choice)),
+      h("div.choices", LISTS.map(choice)),
+      form(
+        "form.search",
+        (fields) => (location.hash = address(fields)),
+        field("Only this kind", { name: "kind", value: kind }),
+        h("button", "Filter"),
+      ),
       form(
         "form.search",
         ({ id }) => (location.hash = route("job", { queue, id })),
         field("Id of a job", { name: "id", required: true }),
         h("button", "Show"),
       ),
-      chosen.paused ? action("Resume queue", { action: "resume", queue }) : action("Pause queue", { action: "pause", queue }),
     ),
-    table("Jobs", columns, list.rows, list.more ? "No such job was found." : `No job is ${state}.`),
-    list.more && h("p.foot", "There may be more. For all, run: loom jobs list"),
+    table("Jobs", columns.filter(Boolean), list.rows, empty),
+    h(
+      "div.foot",
+      after && h("a", { href: address() }, "First page"),
+      list.next && h("a", { href: address({ after: list.next }) }, "Next page"),
+      chosen.paused ? action("Resume queue", { action: "resume", queue }) : action("Pause queue", { action: "pause", queue }),
+      // These act on all kinds, so they must not stand below a list of one kind.
+      state === "dead" &&
+        !kind &&
+        chosen.dead > 0 && [
+          action("Retry all dead jobs", { action: "retry-dead", queue }),
+          action("Delete all dead jobs", { action: "delete-dead", queue }),
+        ],
+    ),
+  );
+}
+
+function scheduleCard(queue, { rows, more }) {
+  const columns = [
+    ["Schedule", ({ name }) => visible(name)],
+    ["When", ({ cron, zone }) => visible(`${cron} (${zone})`)],
+    ["Kind", ({ kind }) => visible(kind ?? "–")],
+    ["Next", ({ next }) => moment(next)],
+    ["Last job", ({ last }) => (last ? jobLink(queue, last) : "–")],
+    cluster.now.root && ["Action", ({ name }) => action("Run now", { action: "trigger", queue, id: name })],
+  ];
+  return card(
+    `Schedules of ${visible(queue)}`,
+    table("Schedules", columns.filter(Boolean), rows, "There is no schedule."),
+    more && h("p.foot", "There are more. For all, run: loom jobs schedules"),
   );
 }
 
@@ -89,7 +138,7 @@ function queueCard({ rows, more }) {
     ["Queue", ({ name }) => h("a", { href: route("jobs", { queue: name }) }, visible(name))],
     ["Status", status],
     ...STATES.map((state) => [state[0].toUpperCase() + state.slice(1), counter(state), "number"]),
-    ["Schedules", (queue) => queue.schedules.join("; ") || "–", "prose"],
+    ["Schedules", (queue) => count(queue.schedules), "number"],
   ];
   return card(
     "Queues",
@@ -102,7 +151,7 @@ function workerCard() {
   const workers = Object.entries(cluster.now.workers ?? {}).sort(([a], [b]) => a.localeCompare(b));
   const max = Math.max(1, ...workers.map(([, running]) => running));
   const columns = [
-    ["Worker", ([name]) => name],
+    ["Worker", ([name]) => visible(name)],
     ["Running jobs", ([name, value]) => [h("meter", { value, max, "aria-label": `Jobs of ${name}` }), ` ${value}`]],
   ];
   return cluster.now.root && card("Workers", table("Workers", columns, workers, "No job is running."));

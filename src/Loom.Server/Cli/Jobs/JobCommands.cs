@@ -46,12 +46,19 @@ internal static partial class JobCommands
     {
         Argument<string?> queue = SomeQueue();
         Option<JobState?> state = new("--state") { Description = "only jobs in this state" };
+        Option<string?> kind = new("--kind") { Description = "only jobs of this kind" };
         Option<int> limit = new("--limit")
         {
             DefaultValueFactory = _ => DefaultLimit,
             Description = "at most so many jobs; 0: all",
         };
-        Command command = new("list", "List jobs: in each queue first those that wait or run") { queue, state, limit };
+        Command command = new("list", "List jobs: in each queue first those that wait or run")
+        {
+            queue,
+            state,
+            kind,
+            limit,
+        };
         return common.SetAction(command, async (parsed, session) =>
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
@@ -60,6 +67,7 @@ internal static partial class JobCommands
             {
                 jobs.AddRange(
                     await each.ListAsync(parsed.GetValue(state), session.CancellationToken)
+                        .Where(job => parsed.GetValue(kind) is not { } asked || job.Kind == asked)
                         .Take(most + 1 - jobs.Count)
                         .ToListAsync()
                 );
@@ -88,7 +96,7 @@ internal static partial class JobCommands
             common,
             new(
                 "show",
-                "Show a job with its payload, progress, result, last error and steps; exit code 3 when it is unknown"
+                "Show a job with its payload, progress, result, failed attempts and steps; exit code 3 when it is unknown"
             ),
             async (session, queue, id) =>
             {

@@ -21,7 +21,8 @@ internal sealed record JobOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Kind,
     bool IsGraph,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Graph,
-    IReadOnlyList<string> After
+    IReadOnlyList<string> After,
+    IReadOnlyList<JobFailureOutput> Failures
 ) : IJsonOutput
 {
     public static JobOutput Of(JobInfo job) =>
@@ -41,9 +42,19 @@ internal sealed record JobOutput(
             job.Kind,
             job.IsGraph,
             job.Graph,
-            job.After
+            job.After,
+            [
+                .. job.Failures.Select(one => new JobFailureOutput(
+                    one.Attempt,
+                    JobTable.Text(one.EndedAt),
+                    one.Worker,
+                    one.Error
+                )),
+            ]
         );
 }
+
+internal sealed record JobFailureOutput(int Attempt, string EndedAt, string Worker, string Error);
 
 internal sealed record JobBytesOutput(
     string? Payload,

@@ -74,6 +74,7 @@ internal static class JobTable
             ("due", Text(info.DueAt)),
             ("ended", Text(info.EndedAt)),
             ("worker", Printable(info.Worker)),
+            .. info.Failures.Select(one => ("failure", Failure(one))),
             ("payload", DataWriter.Printable(payload)),
             ("progress", DataWriter.Printable(progress)),
             ("result", DataWriter.Printable(result)),
@@ -145,6 +146,9 @@ internal static class JobTable
         Printable(
             $"{step.Id} {Text(step.State)} {Attempts(step)}{(step.After.Count > 0 ? " after " : "")}{string.Join(", ", step.After)}"
         );
+
+    private static string Failure(JobFailure one) =>
+        Printable($"attempt {one.Attempt} at {Text(one.EndedAt)} on {one.Worker}: {one.Error}");
 
     private static string[] Lines(string? text) =>
         text?.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries) ?? [];

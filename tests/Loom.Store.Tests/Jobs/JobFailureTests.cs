@@ -1,0 +1,118 @@
+using System.Collections.Concurrent;
+using Loom.Store.Jobs;
+using Loom.Testing;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Jobs.JobTesting;
+
+namespace Loom.Store.Tests.Jobs;
+
+/// <summary>What a job remembers of its attempts, and what follows its death.</summary>
+internal sealed class JobFailureTests
+{
+    [Test]
+    public async Task A_job_keeps_the_first_lines_of_its_last_ten_failures()
+    {
+        await using RunningQueue queue = new RunningQueue().Start(1, options =>
+            (options.Name, options.RetryPolicy) = ("w", (_, _) => TimeSpan.Zero)
+        );
+        queue.Handler = (job, token) =>
+            job.Info.Attempts switch
+            {
+                < 12 => job.FailAsync($"no {job.Info.Attempts}\r\n   at Send()", retry: true, token).AsTask(),
+                12 => job.FailAsync(new string('x', 300), retry: true, token).AsTask(),
+                _ => Task.CompletedTask,
+            };
+        await queue.Jobs.EnqueueAsync(default, new() { Key = "j" });
+        await queue.Jobs.UntilAsync("j", JobState.Done);
+
+        JobInfo job = await queue.Jobs.InfoAsync("j");
+        Assert.That(job.Failures.Select(one => one.Attempt), Is.EqualTo(Enumerable.Range(3, 10)));
+        Assert.That(job.Failures[0], Is.EqualTo(new JobFailure(3, job.CreatedAt, "w", "no 3")));
+        Assert.That(job.Failures[^1].Error, Has.Length.EqualTo(200));
+        Assert.That(job, Is.EqualTo(await queue.Jobs.InfoAsync("j")).And.Not.EqualTo(job with { Failures = [] }));
+        Assert.That(
+            JobRecord.Read(queue.Test.Store.Get(queue.Jobs.Keys.Ended["j"])!.Value).Failures,
+            Is.EqualTo(job.Failures),
+            "the store holds no more than the caller sees"
+        );
+    }
+
+    [Test]
+    public async Task An_attempt_that_was_lost_with_its_worker_is_a_failure_and_a_postponed_one_is_none()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(default, new() { Key = "j" });
+        await using (JobWorker first = jobs.OpenWorker(new() { Name = "first" }))
+        {
+            await (await first.NextAsync()).PostponeAsync(TimeSpan.Zero);
+            _ = await first.NextAsync();
+            Assert.That(S(test.Store.Get(jobs.Keys.Open["j"])!.Value), Does.Not.Contain("failures"));
+        }
+
+        await using JobWorker second = jobs.OpenWorker();
+        await using JobClaim job = await second.NextAsync();
+        Assert.That(
+            (await jobs.InfoAsync("j")).Failures,
+            Is.EqualTo([new JobFailure(1, job.Info.CreatedAt, "first", "The worker died, or lost its lease.")])
+        );
+    }
+
+    [Test]
+    public void Failures_that_another_program_wrote_are_read_without_nulls() =>
+        Assert.That(
+            JobRecord.Read(B("""{"failures":[null,{"attempt":1}]}""")).ToInfo("q", "j", JobState.Dead).Failures,
+            Is.EqualTo([new JobFailure(1, default, "", "")])
+        );
+
+    [Test]
+    public async Task A_hook_that_hangs_holds_up_no_claim_and_ends_before_its_worker()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueAsync(default, new() { Key = "lost", MaxAttempts = 1 });
+        await using (JobWorker dying = jobs.OpenWorker())
+        {
+            _ = await dying.NextAsync();
+        }
+
+        ConcurrentQueue<string> heard = [];
+        async Task HangAsync(JobInfo dead, CancellationToken token)
+        {
+            heard.Enqueue(dead.Id);
+            await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(50, CancellationToken.None);
+            heard.Enqueue("ended");
+        }
+
+        await using (JobWorker worker = jobs.OpenWorker(new() { OnDead = HangAsync }))
+        {
+            Task<JobClaim> next = worker.NextAsync();
+            await Wait.UntilAsync(() => !heard.IsEmpty, "the hook has begun");
+            await jobs.EnqueueAsync(default);
+            await (await next).CompleteAsync();
+        }
+
+        Assert.That(heard, Is.EqualTo((string[])["lost", "ended"]));
+    }
+
+    [Test]
+    public async Task All_dead_jobs_and_graphs_are_retried_and_no_other()
+    {
+        await using RunningQueue queue = new RunningQueue().Start();
+        queue.Handler = (job, token) => job.FailAsync("no", retry: false, token).AsTask();
+        JobGraph graph = new();
+        graph.Add("step", default);
+        await queue.Jobs.EnqueueAsync(graph, new() { Key = "graph" });
+        await queue.Jobs.EnqueueAsync(default, new() { Key = "plain" });
+        await queue.Jobs.EnqueueAsync(default, new() { Key = "cancelled", Delay = TimeSpan.FromDays(1) });
+        await queue.Jobs.CancelAsync("cancelled");
+        await queue.Test.RunJobsAsync();
+
+        queue.Handler = (_, _) => Task.CompletedTask;
+        Assert.That(await queue.Jobs.RetryDeadAsync(default), Is.EqualTo(2));
+        await queue.Test.RunJobsAsync();
+        Assert.That(await queue.Jobs.IdsAsync(JobState.Done), Is.EqualTo((string[])["graph", "graph/:step", "plain"]));
+    }
+}
