@@ -95,10 +95,21 @@ internal static class QueueSurvey
                 keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Parked[timer.Id]) : null
             )
             .OfType<KeyValue>();
-        return store
-            .Range(new(keys.Open.All) { Limit = Sample })
-            .Pairs.Concat(parked)
-            .Select(pair => JobRecord.Read(pair.Value))
+        JobRecord[] records =
+        [
+            .. store
+                .Range(new(keys.Open.All) { Limit = Sample })
+                .Pairs.Concat(parked)
+                .Select(pair => JobRecord.Read(pair.Value)),
+        ];
+
+        // No worker may take a job while an earlier one of its concurrency key waits for its next attempt.
+        HashSet<string?> heldUp =
+        [
+            .. records.Where(record => record.DueAt > now).Select(record => record.ConcurrencyKey),
+        ];
+        return records
+            .Where(record => record.ConcurrencyKey is null || !heldUp.Contains(record.ConcurrencyKey))
             .Select(record => (now - (record.DueAt ?? record.CreatedAt)).TotalSeconds)
             .Append(0)
             .Max();

@@ -98,6 +98,26 @@ internal sealed class JobFailureTests
     }
 
     [Test]
+    public async Task A_job_behind_one_that_waits_for_its_next_attempt_does_not_make_its_queue_stalled()
+    {
+        await using LoomTestStore test = new();
+        LoomJobs jobs = new(test.Store, "q");
+        await jobs.EnqueueManyAsync([
+            (default, new() { ConcurrencyKey = "ann" }),
+            (default, new() { ConcurrencyKey = "ann" }),
+        ]);
+        await using (JobWorker worker = jobs.OpenWorker(new() { RetryPolicy = (_, _) => TimeSpan.FromHours(2) }))
+        {
+            await (await worker.NextAsync()).FailAsync("no");
+        }
+
+        await test.AdvanceAsync(TimeSpan.FromHours(1));
+        Assert.That((await QueueSurvey.OfAsync(test.Store, jobs, default)).StalledSeconds, Is.Zero);
+        await test.AdvanceAsync(TimeSpan.FromHours(2));
+        Assert.That((await QueueSurvey.OfAsync(test.Store, jobs, default)).StalledSeconds, Is.GreaterThan(3000));
+    }
+
+    [Test]
     public async Task All_dead_jobs_and_graphs_are_retried_and_no_other()
     {
         await using RunningQueue queue = new RunningQueue().Start();

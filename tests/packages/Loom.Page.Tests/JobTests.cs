@@ -38,7 +38,7 @@ internal sealed class JobTests : BrowserTest
         await Link("1 dead in mail").ClickAsync();
         await Link(@"a/b?c#\xe2\x80\xae").ClickAsync();
         await Expect(Group("Last error")).ToHaveTextAsync("<i>no route</i> at Send()");
-        await Expect(Rows("Failed attempts")).ToHaveTextAsync(new Regex("^1.*east1@east1<i>no route</i>$"));
+        await Expect(Rows("Failed attempts")).ToHaveTextAsync(new Regex("^1.*east1@east<i>no route</i>$"));
         await Expect(Group("Payload")).ToContainTextAsync("<b>ann</b>xxx");
         await Expect(Group("Progress")).ToContainTextAsync("\"sent\": 2");
         await Expect(View).ToContainTextAsync("Only the first 64 KiB of 293 KiB");

@@ -75,9 +75,9 @@ function jobCard(chosen, { state, kind, after }, list) {
       : `No job is ${state}.`;
   return card(
     `Jobs of ${visible(queue)}`,
+    h("div.heading", h("div.choices", LISTS.map(choice)), h("div.links", queueActions(chosen, state === "dead" && !kind))),
     h(
       "div.heading",
-      h("div.choices", LISTS.map(choice)),
       form(
         "form.search",
         (fields) => (location.hash = address(fields)),
@@ -96,16 +96,20 @@ function jobCard(chosen, { state, kind, after }, list) {
       "div.foot",
       after && h("a", { href: address() }, "First page"),
       list.next && h("a", { href: address({ after: list.next }) }, "Next page"),
-      chosen.paused ? action("Resume queue", { action: "resume", queue }) : action("Pause queue", { action: "pause", queue }),
-      // These act on all kinds, so they must not stand below a list of one kind.
-      state === "dead" &&
-        !kind &&
-        chosen.dead > 0 && [
-          action("Retry all dead jobs", { action: "retry-dead", queue }),
-          action("Delete all dead jobs", { action: "delete-dead", queue }),
-        ],
     ),
   );
+}
+
+/** The actions on dead jobs take all kinds, so they must not stand beside a list of one kind. */
+function queueActions({ name: queue, paused, dead }, listsAllDead) {
+  return [
+    listsAllDead &&
+      dead > 0 && [
+        action("Retry all dead jobs", { action: "retry-dead", queue }),
+        action("Delete all dead jobs", { action: "delete-dead", queue }),
+      ],
+    paused ? action("Resume queue", { action: "resume", queue }) : action("Pause queue", { action: "pause", queue }),
+  ];
 }
 
 function scheduleCard(queue, { rows, more }) {
