@@ -36,7 +36,7 @@ internal static class JobsReport
             "",
             "## Jobs per second",
             "",
-            $"Each job is enqueued by its own call, claimed and completed. It has {JobLoad.PayloadBytes} bytes and does nothing. It counts when its completion is durable.",
+            $"Each job is enqueued by its own call, claimed and completed. It has {JobLoad.PayloadBytes} bytes and does nothing. Its handler returns, and the worker completes it.",
             $"A process has as many producers as workers. They pause while {options.Backlog} jobs are in the backlog.",
             Invariant(
                 $"Interleaved rounds: {options.Rounds} of {options.Measured.TotalSeconds} s, after a warm-up of {options.WarmUp.TotalSeconds} s. Ratio = median / the best median of Hangfire."

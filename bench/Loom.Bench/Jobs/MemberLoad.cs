@@ -4,8 +4,8 @@ using Loom.Store;
 namespace Loom.Bench.Jobs;
 
 /// <summary>
-/// The producers and the worker of one member. An enqueue takes a place, and a completion frees one in the member that
-/// completed. So the places of all members bound the backlog, and the members need not talk about it.
+/// The producers and the worker of one member. An enqueue takes a place, and a handler frees one in the member that
+/// runs it. So the places of all members bound the backlog, and the members need not talk about it.
 /// </summary>
 internal sealed class MemberLoad
 {
@@ -25,7 +25,7 @@ internal sealed class MemberLoad
         this.store = store;
         this.places = new SemaphoreSlim(places);
         jobs = new LoomJobs(store, queue);
-        working = jobs.RunAsync(CompleteAsync, new JobWorkerOptions { Concurrency = workers }, stopWorkers.Token);
+        working = jobs.RunAsync(HandleAsync, new JobWorkerOptions { Concurrency = workers }, stopWorkers.Token);
         producing = Task.WhenAll(Enumerable.Range(0, workers).Select(_ => Task.Run(ProduceAsync)));
     }
 
@@ -66,12 +66,15 @@ internal sealed class MemberLoad
         catch (OperationCanceledException) when (stopProducers.IsCancellationRequested) { }
     }
 
-    /// <summary>The worker would make this call for an empty handler. Here the job can be counted after it.</summary>
-    private async Task CompleteAsync(JobClaim job, CancellationToken token)
+    /// <summary>
+    /// The usual handler, which returns and leaves the completion to the worker. A worker has at most twice its
+    /// concurrency of completions under way, and the run checks at its end that the queue is empty.
+    /// </summary>
+    private Task HandleAsync(JobClaim job, CancellationToken token)
     {
-        await job.CompleteAsync(CancellationToken.None);
         Interlocked.Increment(ref completed);
         places.Release();
+        return Task.CompletedTask;
     }
 }
 
