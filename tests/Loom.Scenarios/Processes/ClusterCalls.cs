@@ -62,7 +62,9 @@ internal static class ClusterCalls
             async () =>
             {
                 ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
-                long target = all.Max(status => status?.AppliedIndex ?? 0);
+
+                // A new member knows its leader before it has applied the first entry, and has no state until then.
+                long target = Math.Max(1, all.Max(status => status?.AppliedIndex ?? 0));
                 return all.All(status =>
                     status is { LeaderId: not 0, NoQuorum: false } && status.AppliedIndex >= target
                 );

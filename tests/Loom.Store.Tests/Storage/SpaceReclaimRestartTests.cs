@@ -225,10 +225,11 @@ internal sealed class SpaceReclaimRestartTests
 
     private long SettledBegin(CheckpointDirectory live, bool always = false)
     {
-        live.Settle();
-        if (always && live.Records.AwaitCheckpoint(0))
+        // Settling may take a checkpoint too. A copy beside it would hold that checkpoint's unfinished file.
+        lock (checkpointing)
         {
-            lock (checkpointing)
+            live.Settle();
+            if (always && live.Records.AwaitCheckpoint(0))
             {
                 live.Checkpoint();
             }
