@@ -19,14 +19,14 @@ namespace Loom.Raft;
 /// </summary>
 public sealed class RaftNode : IRaftNode
 {
-    private readonly ReplicaHost host;
+    private readonly RaftHost host;
     private readonly RaftNodeOptions options;
     private readonly FormationWait formation;
     private readonly StateCaptures captures;
     private readonly object closeGate = new();
     private Task? closing;
 
-    private RaftNode(ReplicaHost host, RaftNodeOptions options)
+    private RaftNode(RaftHost host, RaftNodeOptions options)
     {
         this.host = host;
         this.options = options;
@@ -66,7 +66,10 @@ public sealed class RaftNode : IRaftNode
                 WarnOutsideLinux(settings.Log);
                 try
                 {
-                    ReplicaHost host = new(settings, machine);
+                    RaftHost host =
+                        settings.Options.Seeds.Count > 0
+                            ? new ObserverHost(settings, machine)
+                            : new ReplicaHost(settings, machine);
                     host.Start(cancellationToken);
                     return new RaftNode(host, settings.Options);
                 }
@@ -184,9 +187,9 @@ public sealed class RaftNode : IRaftNode
     /// </summary>
     /// <exception cref="RaftException">NoQuorum, DeadlineExceeded, Stopped, Failed.</exception>
     public ValueTask<long> ReadBarrierAsync(CancellationToken cancellationToken = default) =>
-        host.TakeReadLease() is not { } lease ? ReadIndexAsync(cancellationToken)
-        : lease.Index <= lease.Applied && !cancellationToken.IsCancellationRequested ? new(lease.Index)
-        : ReadBarrier((lease.Term, lease.Index), cancellationToken);
+        host.TakeReadLease() is { } lease
+            ? host.ReadBarrier(lease, cancellationToken)
+            : ReadIndexAsync(cancellationToken);
 
     /// <inheritdoc/>
     ValueTask<long> IRaftNode.ReadIndexAsync(CancellationToken cancellationToken) => ReadIndexAsync(cancellationToken);
@@ -196,7 +199,7 @@ public sealed class RaftNode : IRaftNode
 
     /// <inheritdoc/>
     ValueTask<long> IRaftNode.WaitForAsync(ReadLease lease, long index, CancellationToken cancellationToken) =>
-        ReadBarrier((lease.Term, index), cancellationToken);
+        host.ReadBarrier((lease.Term, index), cancellationToken);
 
     /// <summary>
     /// Hands leadership to a voter: the named one, or the best one when none is named. Completes when another member
@@ -207,9 +210,10 @@ public sealed class RaftNode : IRaftNode
         CancellationToken cancellationToken = default
     )
     {
+        RequireMember("move the leadership");
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Transfers.TryRent() ?? throw Overloaded();
-        if (!host.TryPost(new TransferRequested(new TransferRequest(target, Deadline(), call))))
+        if (!host.TryPost(new TransferRequested(new TransferRequest(target, host.Deadline, call))))
         {
             call.Fail(host.Refusal());
         }
@@ -230,11 +234,12 @@ public sealed class RaftNode : IRaftNode
     )
     {
         ArgumentNullException.ThrowIfNull(change);
+        RequireMember("change the members or the settings");
 
         // The change is checked by the members as this replica knows them, so it must know the newest.
         _ = await ReadIndexAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Changes.TryRent() ?? throw Overloaded();
-        if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, Deadline(), call))))
+        if (!host.TryPost(new MembershipRequested(new MembershipRequest(change, host.Deadline, call))))
         {
             call.Fail(host.Refusal());
         }
@@ -310,7 +315,7 @@ public sealed class RaftNode : IRaftNode
         ValueTask<ProposalResult> task = call.Task;
         if (cancellationToken.CanBeCanceled)
         {
-            call.CancelWith(Abandoning(new ProposalAbandoned(request), cancellationToken));
+            call.CancelWith(host.Abandoning(new ProposalAbandoned(request), cancellationToken));
         }
         if (!host.TryWrite(new ProposalRequested(request), payload.Length))
         {
@@ -325,41 +330,7 @@ public sealed class RaftNode : IRaftNode
     }
 
     private ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken) =>
-        host.IsFormed ? ReadBarrier(default, cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
-
-    private ValueTask<long> ReadBarrier((long Term, long Index) leased, CancellationToken cancellationToken)
-    {
-        if (cancellationToken.IsCancellationRequested)
-        {
-            return ValueTask.FromException<long>(CallErrors.CancelledBefore());
-        }
-        Call<long> call = host.Calls.Reads.Rent();
-        ReadRequest request = new(Deadline(), call) { Leased = leased };
-        ValueTask<long> task = call.Task;
-        if (cancellationToken.CanBeCanceled)
-        {
-            call.CancelWith(Abandoning(new ReadAbandoned(request), cancellationToken));
-        }
-        if (!host.TryRead(new ReadRequested(request)))
-        {
-            call.Fail(host.Refusal());
-        }
-        else if (cancellationToken.IsCancellationRequested)
-        {
-            host.Post(new ReadAbandoned(request));
-        }
-        return task;
-    }
-
-    private CancellationTokenRegistration Abandoning(ReplicaEvent abandoned, CancellationToken token) =>
-        token.UnsafeRegister(
-            static state =>
-            {
-                (ReplicaHost host, ReplicaEvent happened) = ((ReplicaHost, ReplicaEvent))state!;
-                host.Post(happened);
-            },
-            (host, abandoned)
-        );
+        host.IsFormed ? host.ReadBarrier((0, 0), cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
 
     private async ValueTask<ProposalResult> ProposeOnceFormedAsync(
         ReadOnlyMemory<byte> payload,
@@ -374,10 +345,16 @@ public sealed class RaftNode : IRaftNode
     private async ValueTask<long> ReadBarrierOnceFormedAsync(CancellationToken cancellationToken)
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await ReadBarrier(default, cancellationToken).ConfigureAwait(false);
+        return await host.ReadBarrier((0, 0), cancellationToken).ConfigureAwait(false);
     }
 
     private static RaftException Overloaded() => CallErrors.Of(RaftErrorCode.Overloaded, WriteOutcome.NotApplied);
 
-    private long Deadline() => host.Now + options.RequestTimeout.Ticks * 100;
+    private void RequireMember(string what)
+    {
+        if (host is ObserverHost)
+        {
+            throw new RaftException(RaftErrorCode.BadTransferTarget, $"An observer cannot {what}. Ask a member.");
+        }
+    }
 }

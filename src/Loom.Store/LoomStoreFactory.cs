@@ -47,6 +47,8 @@ internal static class LoomStoreFactory
             );
         }
 
+        ObserverDirectory? scratch = ScratchOf(copy);
+        copy.DataDirectory = scratch?.Folder ?? copy.DataDirectory;
         EventJournal journal = EventKeeper.Begin();
         copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
         LoomStateMachine machine = new(new KeyIndex(), Records(copy)) { Audit = Audit(copy) };
@@ -59,7 +61,7 @@ internal static class LoomStoreFactory
             // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
             events = new EventKeeper(journal, node, copy);
             await WaitUntilReplayedAsync(node, cancellationToken).ConfigureAwait(false);
-            if (copy.InitialCluster.Count <= 1 && IsAlone(node))
+            if (scratch is null && copy.InitialCluster.Count <= 1 && IsAlone(node))
             {
                 await WaitUntilReadyAsync(node, cancellationToken).ConfigureAwait(false);
             }
@@ -75,6 +77,7 @@ internal static class LoomStoreFactory
             {
                 Observer = new WriteObserver(node, copy.Name, Log(copy)),
                 Events = events,
+                Scratch = scratch,
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };
@@ -104,6 +107,7 @@ internal static class LoomStoreFactory
 
             // A machine that did not open is not closed.
             machine.Audit?.Files.Dispose();
+            scratch?.Dispose();
 
             // The node has closed the machine, and with it the records, unless its applier hangs: then they stay.
             if (FileFailure(exception) is { } cause)
@@ -122,6 +126,19 @@ internal static class LoomStoreFactory
             }
 
             throw;
+        }
+    }
+
+    /// <summary>Null: this replica is a member.</summary>
+    private static ObserverDirectory? ScratchOf(LoomOptions options)
+    {
+        try
+        {
+            return options.Seeds.Count == 0 ? null : new ObserverDirectory(options.DataDirectory);
+        }
+        catch (RaftException exception)
+        {
+            throw NodeErrors.Translate(exception, isWrite: false, CancellationToken.None);
         }
     }
 
@@ -173,7 +190,11 @@ internal static class LoomStoreFactory
         WatchedDirectory.Warn(options.DataDirectory, log);
 
         // Before its cluster has formed a member knows only the list.
-        if (node.Status.ClusterId == 0 || node.Configuration is not { Members.Count: > 0 } cluster)
+        if (
+            options.Seeds.Count > 0
+            || node.Status.ClusterId == 0
+            || node.Configuration is not { Members.Count: > 0 } cluster
+        )
         {
             return;
         }

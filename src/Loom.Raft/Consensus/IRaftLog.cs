@@ -7,25 +7,17 @@ namespace Loom.Raft.Consensus;
 /// tests of the core, by a list.
 /// Reads see every append at once; durability comes later as <see cref="LogFlushed"/>. None of these calls flushes.
 /// </summary>
-internal interface IRaftLog
+internal interface IRaftLog : ILogTerms
 {
-    /// <summary>
-    /// Index before the first kept entry (0 in a log that was never truncated); its term is <c>TermAt(BaseIndex)</c>.
-    /// </summary>
-    long BaseIndex { get; }
-
-    /// <summary>Last index, unflushed entries included; <see cref="BaseIndex"/> when empty.</summary>
+    /// <summary>Last index, unflushed entries included; <see cref="ILogTerms.BaseIndex"/> when empty.</summary>
     long LastIndex { get; }
 
     /// <summary>
     /// Longest prefix whose entries' latest write is flushed here (L7). From an <see cref="Install"/> to its flush it
-    /// may be below <see cref="BaseIndex"/>: then it is what the former log holds of the same history, as far as that
+    /// may be below <see cref="ILogTerms.BaseIndex"/>: then it is what the former log holds of the same history, as far as that
     /// is known to be committed.
     /// </summary>
     long DurableIndex { get; }
-
-    /// <summary>Term of the entry at <paramref name="index"/>, which must lie in [BaseIndex, LastIndex].</summary>
-    long TermAt(long index);
 
     /// <summary>
     /// Entries from <paramref name="from"/> to at most <paramref name="to"/> (inclusive), stopping before
@@ -45,7 +37,7 @@ internal interface IRaftLog
     /// holds it, else drops everything. Joins the next batch of the log writer like an append: a crash before its flush
     /// brings the former log back, one after it brings back this base, its configuration and its cluster time.
     /// </summary>
-    /// <param name="index">Above <see cref="BaseIndex"/>.</param>
+    /// <param name="index">Above <see cref="ILogTerms.BaseIndex"/>.</param>
     /// <param name="term">Term of the last entry in the snapshot.</param>
     /// <param name="configuration">The configuration in force at the index, and the index of its entry (E4).</param>
     /// <param name="clusterTime">Cluster time of the last entry in the snapshot (T5).</param>

@@ -59,4 +59,8 @@ internal static class RaftEvents
     public static readonly EventId PeerUnreachable = new(2052, nameof(PeerUnreachable));
     public static readonly EventId NotOnLinux = new(2053, nameof(NotOnLinux));
     public static readonly EventId ReadLeaseTaken = new(2054, nameof(ReadLeaseTaken));
+    public static readonly EventId ObserverLeft = new(2055, nameof(ObserverLeft));
+    public static readonly EventId SourceFound = new(2056, nameof(SourceFound));
+    public static readonly EventId SourceLost = new(2057, nameof(SourceLost));
+    public static readonly EventId ObserverFailed = new(2058, nameof(ObserverFailed));
 }

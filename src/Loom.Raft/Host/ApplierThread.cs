@@ -1,4 +1,5 @@
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Observers;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -60,6 +61,9 @@ internal sealed class ApplierThread
         this.log = log;
         thread = newThread("loom apply", Run);
     }
+
+    /// <summary>Is told what was applied, before the loop is. Set before the start; null on an observer.</summary>
+    public ObserverFeed? Feed { get; set; }
 
     public void Start() => thread.Start();
 
@@ -224,6 +228,7 @@ internal sealed class ApplierThread
         long began = now();
         AppliedBatch applied = applier.ApplyBatch(part) with { EndsWork = endsWork };
         long took = now() - began;
+        Feed?.Applied(part.Entries, applied.ApplyHash);
         loop.Bring(new BatchApplied(applied));
         metrics.Applied(took);
         if (took > LongApply)
@@ -297,6 +302,7 @@ internal sealed class ApplierThread
         }
         SnapshotInstalled installed = applier.Switch(state);
         checkpoints.Replace(installed.Opened.CheckpointIndex);
+        Feed?.Tail.Restart(installed.Opened.Index);
         loop.Bring(installed);
         settled(state.Installation);
     }

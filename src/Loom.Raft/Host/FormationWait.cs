@@ -1,7 +1,7 @@
 namespace Loom.Raft.Host;
 
 /// <summary>Holds the calls that come before the cluster has formed and this member has opened its state.</summary>
-internal sealed class FormationWait(ReplicaHost host, RaftNodeOptions options)
+internal sealed class FormationWait(RaftHost host, RaftNodeOptions options)
 {
     /// <summary>Calls that may wait (P5); one more is refused.</summary>
     public const int MaxCalls = 4096;
@@ -36,7 +36,9 @@ internal sealed class FormationWait(ReplicaHost host, RaftNodeOptions options)
             {
                 throw new RaftException(
                     RaftErrorCode.NoQuorum,
-                    $"The cluster has not formed yet: {host.Problem ?? "the last members are being heard"}."
+                    options.Seeds.Count > 0
+                        ? $"This observer has no state yet: {host.Problem?.TrimEnd('.')}."
+                        : $"The cluster has not formed yet: {host.Problem ?? "the last members are being heard"}."
                 );
             }
             TimeSpan sinceFormed = TimeSpan.FromTicks((host.Now - host.FormedAt) / 100);

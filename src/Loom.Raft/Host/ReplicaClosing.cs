@@ -1,4 +1,5 @@
 using Loom.Raft.Diagnostics;
+using Loom.Raft.Observers;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -11,8 +12,14 @@ namespace Loom.Raft.Host;
 /// </summary>
 /// <param name="context">What the member's threads share.</param>
 /// <param name="running">What is closed.</param>
+/// <param name="feed">May still read a capture of the state.</param>
 /// <param name="remaining">What is left of the time to close.</param>
-internal sealed class ReplicaClosing(HostContext context, RunningReplica running, Func<TimeSpan> remaining)
+internal sealed class ReplicaClosing(
+    HostContext context,
+    RunningReplica running,
+    ObserverFeed feed,
+    Func<TimeSpan> remaining
+)
 {
     private readonly ILogger log = context.Log;
     private bool failed = running.Board.HasFailed;
@@ -22,7 +29,8 @@ internal sealed class ReplicaClosing(HostContext context, RunningReplica running
         bool written = running.Writer.Stop(remaining());
         bool free = running.Applier.Stop(remaining()) && running.Snapshots.Stop(remaining());
         List<ReplicaEvent> left = context.Inbox.TakeAll([]);
-        Abandon(left);
+        Abandon(context, left);
+        free = free && feed.AwaitCaptures(remaining());
         if (!written || !free)
         {
             log.LogError(
@@ -43,7 +51,7 @@ internal sealed class ReplicaClosing(HostContext context, RunningReplica running
     }
 
     /// <summary>What came for the loop after its last turn and holds something of the machine.</summary>
-    private void Abandon(List<ReplicaEvent> left)
+    public static void Abandon(HostContext context, List<ReplicaEvent> left)
     {
         foreach (ReplicaEvent one in left)
         {

@@ -1,6 +1,7 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Model;
+using Loom.Raft.Observers;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Rpc;
@@ -15,13 +16,12 @@ namespace Loom.Raft.Host;
 /// A failure of any thread ends the replica, never the process: it is in <see cref="RaftNodeStatus.Failure"/> and every
 /// caller is told.
 /// </summary>
-internal sealed class ReplicaHost : IPeerEvents, IDisposable
+internal sealed class ReplicaHost : RaftHost, IPeerEvents
 {
     private const int Running = 0;
     private const int Left = 1;
     private const int Abandoned = 2;
 
-    private readonly HostContext context;
     private readonly long closeLimit;
     private readonly MemberStart start;
     private readonly Thread loop;
@@ -39,50 +39,57 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     /// </summary>
     /// <exception cref="RaftException">CannotOpen or Corruption; the message says what to do.</exception>
     public ReplicaHost(HostSettings settings, IReplicatedStateMachine machine)
+        : base(settings)
     {
-        context = new HostContext(settings);
+        Feed = new(
+            new FeedMember(this, settings.Options),
+            settings.Options,
+            settings.Channels,
+            settings.Now,
+            Context.PeerLog
+        );
         closeLimit = settings.CloseLimit;
-        loop = context.NewThread("loom loop", Run);
+        loop = Context.NewThread("loom loop", Run);
         try
         {
-            start = new MemberStart(context, machine, this);
+            start = new MemberStart(Context, machine, this);
         }
         catch
         {
-            context.Metrics.Dispose();
+            Context.Metrics.Dispose();
             throw;
         }
         peerRpc = new PeerRpc(() => start.Peers.Transport);
         Rpc = new MemberRpc(handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
-        FirstSettings.Serve(context.Options, Rpc);
+        FirstSettings.Serve(Context.Options, Rpc);
     }
 
-    public StatusBoard Board => start.Board;
+    public override StatusBoard Board => start.Board;
 
-    public MemberRpc Rpc { get; }
+    public override MemberRpc Rpc { get; }
 
-    public WaitingCalls Calls { get; } = new();
+    public ObserverFeed Feed { get; }
 
-    public long Now => context.Now();
+    IObserverGate IPeerEvents.Observers => Feed;
 
-    public string? Problem => start.Peers.Formation.Problem;
+    public override string? Problem => start.Peers.Formation.Problem;
 
-    public bool IsFormed => running is not null;
+    public override bool IsFormed => running is not null;
 
     /// <summary>Null until the cluster has formed.</summary>
-    public EntryHistory? History => running?.History;
+    public override EntryHistory? History => running?.History;
 
     /// <inheritdoc cref="MemberStart.FormedAt"/>
-    public long FormedAt => start.FormedAt;
+    public override long FormedAt => start.FormedAt;
 
     /// <inheritdoc cref="MemberStart.ListenTime"/>
-    public long ListenTime => start.ListenTime;
+    public override long ListenTime => start.ListenTime;
 
     /// <inheritdoc cref="MemberStart.Token"/>
-    public string Token => start.Token;
+    public override string Token => start.Token;
 
     /// <inheritdoc cref="MemberStart.RecoveredCommit"/>
-    public long RecoveredCommit => start.RecoveredCommit;
+    public override long RecoveredCommit => start.RecoveredCommit;
 
     /// <summary>
     /// Starts the threads. A formed member asks the others first whether its directory is still what they know of it,
@@ -90,11 +97,11 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     /// </summary>
     /// <exception cref="RaftException">Corruption: the directory is damaged or out of date, and the others cannot do
     /// without it now.</exception>
-    public void Start(CancellationToken cancellationToken)
+    public override void Start(CancellationToken cancellationToken)
     {
         try
         {
-            context.Metrics.Observe(Status, () => Board.LeaderChanges, () => Calls.Proposals.Count);
+            Context.Metrics.Observe(Status, () => Board.LeaderChanges, () => Calls.Proposals.Count);
             if (start.Resume(cancellationToken) is { } formed)
             {
                 Enter(formed);
@@ -109,38 +116,24 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     }
 
     /// <summary>The read lease of this member, if it is valid now. The read must have begun before this call (G4).</summary>
-    public ReadLease? TakeReadLease() => running?.Replica.Lease.Take() is { } lease && Now < lease.Until ? lease : null;
+    public override ReadLease? TakeReadLease() =>
+        running?.Replica.Lease.Take() is { } lease && Now < lease.Until ? lease : null;
 
     /// <summary>Status with what the connections know.</summary>
-    public RaftNodeStatus Status() =>
-        start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress);
+    public override RaftNodeStatus Status() =>
+        start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress) with
+        {
+            Observers = Feed.Count,
+        };
 
-    /// <summary>False: the inbox is full, or closed.</summary>
-    public bool TryPost(ReplicaEvent happened) => context.Inbox.TryPost(happened, 0);
-
-    /// <inheritdoc cref="TryPost"/>
-    public bool TryWrite(ProposalRequested write, long bytes) => context.Writes.TryEnter(write, bytes);
-
-    /// <inheritdoc cref="TryPost"/>
-    public bool TryRead(ReadRequested read) => context.Reads.TryEnter(read, 0);
-
-    /// <summary>For a call that the inbox did not take: the inbox is full, or the member has stopped.</summary>
-    public RaftException Refusal() =>
-        CallErrors.Of(
-            context.Inbox.IsClosed ? RaftErrorCode.Stopped : RaftErrorCode.Overloaded,
-            WriteOutcome.NotApplied
-        );
-
-    public void Post(ReplicaEvent happened) => context.Inbox.Post(happened);
-
-    void IPeerEvents.Received(Message message, int bytes) => context.Inbox.AddWaiting(new PeerMessage(message), bytes);
+    void IPeerEvents.Received(Message message, int bytes) => Context.Inbox.AddWaiting(new PeerMessage(message), bytes);
 
     void IPeerEvents.Received(ForwardMessage message, int bytes) =>
-        context.Inbox.AddWaiting(new PeerForward(message), bytes);
+        Context.Inbox.AddWaiting(new PeerForward(message), bytes);
 
-    void IPeerEvents.Settled() => context.Turn.Run(LoopTurn.MostSteps);
+    void IPeerEvents.Settled() => Context.Turn.Run(LoopTurn.MostSteps);
 
-    void IPeerEvents.Heard(MemberId peer) => context.Inbox.PostHeard(peer);
+    void IPeerEvents.Heard(MemberId peer) => Context.Inbox.PostHeard(peer);
 
     void IPeerEvents.ProcessDied(MemberId peer) => Post(new PeerDied(peer));
 
@@ -161,26 +154,28 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     /// Stops new calls, hands leadership over where another member can take it, and waits a moment for the calls that
     /// run.
     /// </summary>
-    public Task DrainAsync()
+    public override Task DrainAsync()
     {
         closeBy = Now + closeLimit;
-        return IsFormed && !Board.HasFailed ? Draining.RunAsync(context, Board, Calls) : Task.CompletedTask;
+        Feed.Close();
+        return IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
     }
 
     /// <summary>Ends the threads and closes the files. Blocks; safe after a partial start.</summary>
-    public void Dispose()
+    public override void Dispose()
     {
         if (closeBy == 0)
         {
             closeBy = Now + closeLimit;
         }
+        Feed.Close();
         if (IsFormed)
         {
             Post(Closing.Instance);
         }
-        context.Stop();
+        Context.Stop();
         bool loopEnded = loop.ThreadState.HasFlag(ThreadState.Unstarted) || loop.Join(Remaining());
-        context.Inbox.Close();
+        Context.Inbox.Close();
         Calls.FailAll(
             CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
             CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
@@ -201,7 +196,7 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         }
         else
         {
-            context.Log.LogError(
+            Context.Log.LogError(
                 RaftEvents.LoopDidNotEnd,
                 "The loop did not end in time; its files stay open and the directory stays locked until it does"
             );
@@ -219,14 +214,14 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
             }
             if (running is { } replica)
             {
-                new ReplicaLoop(context, replica, Rpc).Run();
+                new ReplicaLoop(Context, replica, Rpc).Run();
             }
         }
         catch (Exception e)
         {
             // The replica itself never throws; this is a bug of the host, or the start has failed. The loop has ended,
             // so the callers get their results here.
-            MemberFailure.Tell(e, Board, start.Peers, context.Log);
+            MemberFailure.Tell(e, Board, start.Peers, Context.Log);
             Calls.FailAll(CallErrors.Failed(e, WriteOutcome.Unknown), CallErrors.Failed(e, WriteOutcome.NotApplied));
         }
         finally
@@ -240,6 +235,8 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
     /// </summary>
     private void Enter(RunningReplica formed)
     {
+        Feed.Tail.Restart(formed.Replica.Applied);
+        formed.Applier.Feed = Feed;
         running = formed;
         Board.Publish(formed.Replica.CaptureStatus(), formed.Replica.Core.Configuration);
     }
@@ -254,17 +251,17 @@ internal sealed class ReplicaHost : IPeerEvents, IDisposable
         // Dispose has returned, so the other threads may have their time.
         closeBy = Now + closeLimit;
         Release();
-        context.Log.LogInformation(RaftEvents.LoopEndedLate, "The loop has ended late; the files are closed");
+        Context.Log.LogInformation(RaftEvents.LoopEndedLate, "The loop has ended late; the files are closed");
     }
 
     /// <summary>Once; after the loop has ended, or if it never ran.</summary>
     private void Release()
     {
         start.Peers.Transport.Dispose();
-        context.Metrics.Dispose();
+        Context.Metrics.Dispose();
         if (running is { } replica)
         {
-            new ReplicaClosing(context, replica, Remaining).Run();
+            new ReplicaClosing(Context, replica, Feed, Remaining).Run();
         }
         start.Dispose();
     }

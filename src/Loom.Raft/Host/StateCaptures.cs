@@ -4,7 +4,7 @@ using Loom.Raft.Snapshots;
 namespace Loom.Raft.Host;
 
 /// <summary>Captures the state for callers of this member, such as a backup.</summary>
-internal sealed class StateCaptures(ReplicaHost host, RaftNodeOptions options)
+internal sealed class StateCaptures(RaftHost host, RaftNodeOptions options)
 {
     /// <summary>Captures that callers may hold (P5): each keeps history that compaction would free.</summary>
     private const int Most = 2;

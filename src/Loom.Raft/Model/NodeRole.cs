@@ -29,4 +29,7 @@ public enum NodeRole
 
     /// <summary>It is closed.</summary>
     Stopped,
+
+    /// <summary>It is in no configuration. A member feeds it committed entries, and passes its writes on.</summary>
+    Observer,
 }

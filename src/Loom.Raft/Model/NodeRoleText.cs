@@ -20,6 +20,7 @@ internal sealed class NodeRoleText : JsonStringEnumConverter<NodeRole>
             NodeRole.Leader => "leader",
             NodeRole.Standby => "standby",
             NodeRole.Learner => "learner",
+            NodeRole.Observer => "observer",
             NodeRole.Failed => "failed",
             NodeRole.Stopped => "stopped",
             _ => throw new ArgumentOutOfRangeException(nameof(role)),

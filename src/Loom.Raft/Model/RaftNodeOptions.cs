@@ -32,6 +32,12 @@ public sealed class RaftNodeOptions
     /// </summary>
     public bool JoinOnly { get; set; }
 
+    /// <summary>
+    /// Peer URLs of some members (<c>http://host:port</c>). A name may have several addresses. With a seed this replica is
+    /// an observer: it is in no configuration, has no port, and copies the state at each start. Default empty: a member.
+    /// </summary>
+    public IReadOnlyList<string> Seeds { get; set; } = [];
+
     /// <summary>Token that keeps clusters apart. Default "loom-cluster".</summary>
     public string ClusterToken { get; set; } = RaftOptionTable.ClusterToken.Default;
 
@@ -138,6 +144,7 @@ public sealed class RaftNodeOptions
     {
         RaftNodeOptions copy = (RaftNodeOptions)MemberwiseClone();
         copy.InitialCluster = [.. InitialCluster];
+        copy.Seeds = [.. Seeds];
         copy.ListenPeerUrls = [.. ListenPeerUrls];
         copy.PeerTls = PeerTls?.Copy();
         copy.AdvertiseClientUrls = [.. AdvertiseClientUrls];

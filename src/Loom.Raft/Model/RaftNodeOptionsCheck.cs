@@ -24,6 +24,7 @@ internal static class RaftNodeOptionsCheck
         [
             .. TextErrors(options),
             .. TlsErrors(options),
+            .. SeedErrors(options),
             .. RaftOptionTable.HeartbeatInterval.Errors(options.HeartbeatInterval),
             .. ElectionErrors(options.ElectionTimeout, options.HeartbeatInterval),
             .. RaftOptionTable.RequestTimeout.Errors(options.RequestTimeout),
@@ -47,6 +48,33 @@ internal static class RaftNodeOptionsCheck
         if (options.Datacenter is not null && string.IsNullOrWhiteSpace(options.Datacenter))
         {
             yield return "Datacenter is blank: leave it null or name one.";
+        }
+    }
+
+    private static IEnumerable<string> SeedErrors(RaftNodeOptions options)
+    {
+        if (
+            options
+            is { Seeds.Count: > 0 }
+                and not { InitialCluster.Count: 0, ListenPeerUrls.Count: 0, JoinOnly: false }
+        )
+        {
+            yield return "Seeds makes an observer, which is no member: leave out InitialCluster, ListenPeerUrls and JoinOnly, or leave out Seeds.";
+        }
+        foreach (string seed in options.Seeds)
+        {
+            if (
+                !Uri.TryCreate(seed, UriKind.Absolute, out Uri? url)
+                || url is not { Scheme: "http" or "https", AbsolutePath: "/" }
+                || !seed.TrimEnd('/').EndsWith($":{url.Port}", StringComparison.Ordinal)
+            )
+            {
+                yield return $"The seed '{seed}' is no peer URL: write http://host:port or https://host:port.";
+            }
+            else if (url.Scheme == "https" && options.PeerTls is null)
+            {
+                yield return $"The seed '{seed}' asks for TLS and PeerTls is null: set PeerTls, or write http://.";
+            }
         }
     }
 

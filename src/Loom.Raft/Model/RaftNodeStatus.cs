@@ -21,6 +21,14 @@ public sealed record RaftNodeStatus
     /// <summary>Known leader, or none.</summary>
     public MemberId Leader { get; init; }
 
+    /// <summary>On an observer: the member that feeds it. None on a member, and while the observer looks for one.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public MemberId Source { get; init; }
+
+    /// <summary>How many observers this member feeds.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Observers { get; init; }
+
     /// <summary>Last index in the log here.</summary>
     public long LastIndex { get; init; }
 

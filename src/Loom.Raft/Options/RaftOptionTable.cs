@@ -24,6 +24,9 @@ internal static class RaftOptionTable
     public static OptionEntry JoinOnly { get; } =
         new(nameof(JoinOnly), "false", "an empty directory joins a cluster that has formed, and never forms one");
 
+    public static OptionEntry Seeds { get; } =
+        new(nameof(Seeds), "empty", "peer URLs of some members; with one, this replica is an observer and no member");
+
     public static TextOption ClusterToken { get; } = new(nameof(ClusterToken), "loom-cluster", "keeps clusters apart");
 
     public static OptionEntry ListenPeerUrls { get; } =

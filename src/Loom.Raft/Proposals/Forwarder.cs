@@ -15,7 +15,7 @@ namespace Loom.Raft.Proposals;
 /// <param name="outbox">Where messages go.</param>
 /// <param name="firstTag">Random: a receipt for this member's former life must not be taken for one of ours (it
 /// would name another entry).</param>
-internal sealed class Forwarder(ReplicaOptions options, IRaftLog log, List<ForwardMessage> outbox, ulong firstTag)
+internal sealed class Forwarder(ReplicaOptions options, ILogTerms log, List<ForwardMessage> outbox, ulong firstTag)
 {
     private readonly Queue<Pending> ready = new();
     private readonly Dictionary<ulong, Pending> unreceipted = [];
@@ -39,6 +39,8 @@ internal sealed class Forwarder(ReplicaOptions options, IRaftLog log, List<Forwa
     public long AppliedIndex { get; set; }
 
     public void Connected(MemberId peer) => connected.Add(peer);
+
+    public bool IsConnected(MemberId peer) => connected.Contains(peer);
 
     public void Disconnected(MemberId peer) => connected.Remove(peer);
 

@@ -141,7 +141,7 @@ internal sealed class Pending
     /// snapshot may have carried the state past the place, or the entry there may have left the log).
     /// True if one was the newest attempt.
     /// </summary>
-    public bool Supersede(long index, long term, IRaftLog? log = null, long applied = 0)
+    public bool Supersede(long index, long term, ILogTerms? log = null, long applied = 0)
     {
         bool IsOver(in Attempt a) =>
             a.Tag != 0

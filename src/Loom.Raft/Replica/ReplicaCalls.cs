@@ -15,6 +15,7 @@ internal sealed class ReplicaCalls(
     Proposer proposer,
     Forwarder forwarder,
     LeaderIntake intake,
+    ObserverRelay relay,
     ReadBarrier reads,
     Transfers transfers,
     MembershipRequests changes,
@@ -34,6 +35,9 @@ internal sealed class ReplicaCalls(
         {
             case ProposalRequested e:
                 proposer.Submit(now, e.Request, gate.Refusal(now, isWrite: true));
+                break;
+            case RelayRequested e:
+                relay.Take(now, e, core.Leader, gate.Refusal(now, isWrite: true));
                 break;
             case ReadRequested e:
                 reads.Submit(now, e.Request, gate.Refusal(now, isWrite: false), core.Term);
@@ -91,7 +95,10 @@ internal sealed class ReplicaCalls(
             case ForwardReceipts receipts:
                 foreach (ProposalResponse response in receipts.Responses)
                 {
-                    proposer.OnReceipt(now, response);
+                    if (!relay.OnReceipt(now, response))
+                    {
+                        proposer.OnReceipt(now, response);
+                    }
                 }
 
                 break;
@@ -123,6 +130,7 @@ internal sealed class ReplicaCalls(
 
         SendProposals(now);
         intake.Propose(now);
+        relay.TakeLocalReceipts(now);
         if (reads.NextRound(now) is var context && context != 0)
         {
             consensus.Step(now, new ReadIndexRequested(context));

@@ -84,6 +84,7 @@ internal sealed class ReplicaCore
             proposer,
             forwarder,
             intake,
+            new ObserverRelay(options, forwarder, intake, effects.Forward),
             reads,
             transfers,
             changes,

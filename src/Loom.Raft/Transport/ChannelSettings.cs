@@ -109,6 +109,9 @@ internal sealed record PeerTarget(MemberId Id, string Name, string Datacenter, I
 /// </summary>
 internal interface IPeerEvents
 {
+    /// <summary>Null: this member feeds no observers.</summary>
+    IObserverGate? Observers => null;
+
     void Received(Message message, int bytes);
 
     void Received(ForwardMessage message, int bytes);

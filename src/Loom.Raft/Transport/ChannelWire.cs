@@ -97,6 +97,9 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         }
     }
 
+    /// <summary>Behind the handshake, for an owner without a thread. It calls Receive and Send no more.</summary>
+    public Stream OpenAsyncStream() => tls ?? (Stream)new SocketStream(Socket, static () => 0);
+
     /// <summary>For an owner that ends the socket without disposing of the wire. Any thread.</summary>
     public void ForgetTrust() => trust?.Dispose();
 

@@ -12,6 +12,9 @@ internal enum ChannelKind : byte
 
     /// <summary>Dialled only while there are requests, and used like a bulk channel. Older members refuse it.</summary>
     Rpc = 4,
+
+    /// <summary>Dialled by an observer, and used in both directions. Older members refuse it.</summary>
+    Observer = 5,
 }
 
 /// <summary>What a frame's body is. Values are on the wire: never renumber.</summary>
@@ -49,6 +52,12 @@ internal enum FrameKind : byte
     // Of the channel for requests (RpcRequest, RpcResponse).
     RpcRequest = 15,
     RpcResponse = 16,
+
+    // Of an observer's channel (Observers/FeedCodec).
+    Subscribe = 17,
+    Feed = 18,
+    ReadRequest = 19,
+    ReadResponse = 20,
 }
 
 /// <summary>A peer sent bytes that no correct peer sends: the connection is closed, nothing else happens.</summary>

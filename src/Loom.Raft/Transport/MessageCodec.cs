@@ -43,10 +43,15 @@ internal static class MessageCodec
         writer.Int64(message.Round);
         writer.UInt64(message.Context);
         writer.UInt64(message.Incarnation);
-        writer.UInt32((uint)message.Entries.Count);
-        for (int i = 0; i < message.Entries.Count; i++)
+        EncodeEntries(writer, message.Entries);
+    }
+
+    public static void EncodeEntries(WireWriter writer, IReadOnlyList<Entry> entries)
+    {
+        writer.UInt32((uint)entries.Count);
+        for (int i = 0; i < entries.Count; i++)
         {
-            Entry entry = message.Entries[i];
+            Entry entry = entries[i];
             writer.Int64(entry.Term);
             writer.Byte((byte)entry.Kind);
             writer.Int64(entry.ClusterTime);
@@ -98,6 +103,11 @@ internal static class MessageCodec
         }
         return message with { Entries = DecodeEntries(ref reader, count, NotNegative(message.Index)) };
     }
+
+    /// <summary>The last field of a message.</summary>
+    /// <exception cref="WireException">Not entries.</exception>
+    public static Entry[] DecodeEntries(ref WireReader reader, long previousIndex) =>
+        DecodeEntries(ref reader, reader.Count(EntryHeader), NotNegative(previousIndex));
 
     private static Entry[] DecodeEntries(ref WireReader reader, int count, long previousIndex)
     {

@@ -102,13 +102,20 @@ internal sealed class PeerListener : IDisposable
     {
         Socket socket = node.Value.Connection;
         ChannelWire? wire = null;
+        bool isHandedOver = false;
         try
         {
-            if (Admit(node, ref wire) is not (Peer peer, ChannelKind channel))
+            if (Admit(node, ref wire) is not var (peer, hello))
             {
                 return;
             }
-            if (channel is ChannelKind.Bulk or ChannelKind.Rpc)
+            ChannelKind channel = hello.Channel;
+            if (peer is null)
+            {
+                context.Events.Observers!.Serve(wire!, hello);
+                isHandedOver = true;
+            }
+            else if (channel is ChannelKind.Bulk or ChannelKind.Rpc)
             {
                 ServeBulk(wire!, peer, channel);
             }
@@ -120,16 +127,19 @@ internal sealed class PeerListener : IDisposable
         finally
         {
             _ = pending.Remove(node);
-            socket.Dispose();
-            wire?.Dispose();
+            if (!isHandedOver)
+            {
+                socket.Dispose();
+                wire?.Dispose();
+            }
         }
     }
 
     /// <summary>
-    /// The handshake. Null: the connection was refused, or the peer is unknown. Whatever a stranger's bytes cause here
+    /// The handshake. Null: the connection was refused, or the peer is unknown. An observer has no peer. Whatever a stranger's bytes cause here
     /// ends the stranger's connection and nothing else.
     /// </summary>
-    private (Peer, ChannelKind)? Admit(LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node, ref ChannelWire? wire)
+    private (Peer?, PeerHello)? Admit(LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node, ref ChannelWire? wire)
     {
         Socket socket = node.Value.Connection;
         try
@@ -159,13 +169,17 @@ internal sealed class PeerListener : IDisposable
         return null;
     }
 
-    private (Peer, ChannelKind)? Greet(
+    private (Peer?, PeerHello)? Greet(
         ChannelWire wire,
         LinkedListNode<UnfinishedHandshakes<Socket>.Entry> node,
         long deadline
     )
     {
         PeerHello hello = ChannelHandshake.Receive(wire, deadline, context.Now);
+        if (hello.Channel == ChannelKind.Observer)
+        {
+            return GreetObserver(wire, hello) && pending.Remove(node) ? (null, hello) : null;
+        }
         // Before the gate learns anything of what the hello claims.
         if (PeerTls.Disagreement(wire, hello.Name, Whereabouts(hello)) is { } trouble)
         {
@@ -216,7 +230,21 @@ internal sealed class PeerListener : IDisposable
                 : context.Settings.SilenceLimit
         );
         _ = pending.Remove(node);
-        return (peer!, hello.Channel);
+        return (peer!, hello);
+    }
+
+    private bool GreetObserver(ChannelWire wire, PeerHello hello)
+    {
+        HelloResponse response = context.Events.Observers?.Admit(hello, wire.Certificate)
+            ?? new(HelloVerdict.Unavailable, "it feeds no observers", PeerHello.Untold(hello.Channel));
+        ChannelHandshake.Respond(wire, response);
+        if (response.Verdict != HelloVerdict.Accepted)
+        {
+            Complain($"the observer {hello.Name}: {response.Reason}");
+            return false;
+        }
+        wire.EndHandshake(context.Settings.HandshakeLimit, context.Settings.BulkSilenceLimit);
+        return true;
     }
 
     /// <summary>

@@ -5,7 +5,7 @@ namespace Loom.Raft.Transport;
 
 /// <summary>
 /// A socket as a stream for SslStream, with a deadline for a whole handshake: a socket's own limit is for one receive,
-/// so one byte a second would keep a handshake alive. Synchronous only.
+/// so one byte a second would keep a handshake alive. The deadline holds for synchronous calls only.
 /// </summary>
 internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyStream
 {
@@ -48,6 +48,23 @@ internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyS
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
+
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        socket.ReceiveAsync(buffer, cancellationToken);
+
+    public override async ValueTask WriteAsync(
+        ReadOnlyMemory<byte> buffer,
+        CancellationToken cancellationToken = default
+    )
+    {
+        while (buffer.Length > 0)
+        {
+            int sent = await socket.SendAsync(buffer, cancellationToken).ConfigureAwait(false);
+            buffer = buffer[sent..];
+        }
+    }
+
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private int Left()
     {

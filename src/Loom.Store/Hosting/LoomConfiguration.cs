@@ -39,6 +39,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(RaftOptionTable.DataDirectory, (options, value) => options.DataDirectory = value)
         .Add(RaftOptionTable.InitialCluster.Name, Members, (options, value) => options.InitialCluster = value)
         .Add(RaftOptionTable.JoinOnly.Name, Boolean, (options, value) => options.JoinOnly = value)
+        .Add(RaftOptionTable.Seeds.Name, List, (options, value) => options.Seeds = value)
         .Add(RaftOptionTable.ClusterToken, (options, value) => options.ClusterToken = value)
         .Add(RaftOptionTable.ListenPeerUrls.Name, List, (options, value) => options.ListenPeerUrls = value)
         .Add(RaftOptionTable.PeerTls.Name, Tls, (options, value) => options.PeerTls = value)

@@ -22,6 +22,7 @@ internal static class OwnSettings
                 options.InitialCluster.Select(m => $"{m.Name}@{m.Datacenter}={string.Join('|', m.PeerUrls)}")
             ),
             [nameof(options.JoinOnly)] = options.JoinOnly ? "true" : "false",
+            [nameof(options.Seeds)] = string.Join(',', options.Seeds),
             [nameof(options.ListenPeerUrls)] = string.Join(',', options.ListenPeerUrls),
             [nameof(options.AdvertiseClientUrls)] = string.Join(',', options.AdvertiseClientUrls),
             [nameof(options.PeerTls)] = Describe(options.PeerTls),

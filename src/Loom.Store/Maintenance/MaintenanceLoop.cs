@@ -132,7 +132,8 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             if (raising.IsCompleted)
             {
                 bool isDue =
-                    !machine.Current.Alarms.Has(AlarmKind.NoSpace)
+                    node.Status.Role != NodeRole.Observer
+                    && !machine.Current.Alarms.Has(AlarmKind.NoSpace)
                     && machine.Current.Sizes.InUseBytes >= SpaceTask.ClearBelow(QuotaBytes)
                     && !closing.IsCancellationRequested;
                 raising = isDue ? RaiseAsync() : Task.CompletedTask;
@@ -270,6 +271,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
             {
                 Self = raft.MemberId,
                 Leads = leads,
+                IsObserver = settings.Now.Seeds.Count > 0,
                 Configuration = node.Configuration,
                 Peers = raft.Peers,
                 Alarms = state.Alarms,

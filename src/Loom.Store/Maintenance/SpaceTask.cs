@@ -12,6 +12,9 @@ internal sealed record SpaceView
     /// <summary>This member leads.</summary>
     public required bool Leads { get; init; }
 
+    /// <summary>An observer raises no alarm: no commit needs its disk, and it may vanish at any time.</summary>
+    public bool IsObserver { get; init; }
+
     public required Configuration Configuration { get; init; }
 
     public required IReadOnlyList<PeerStatus> Peers { get; init; }
@@ -72,7 +75,7 @@ internal sealed class SpaceTask(long quotaBytes, long minFreeBytes)
         IsLow = minFreeBytes > 0 && (seen.Pause is not null || seen.FreeBytes < enough);
         MemberId[] low = Low(seen);
         return new SpaceOrders(
-            Alarms(seen),
+            seen.IsObserver ? [] : Alarms(seen),
             IsLow && seen.Leads ? Successor(seen, low) : MemberId.None,
             Refusal(seen, low)
         );

@@ -46,6 +46,12 @@ public sealed class LoomOptions
     /// </summary>
     public bool JoinOnly { get; set; }
 
+    /// <summary>
+    /// Peer URLs of some members (<c>http://host:port</c>). A name may have several addresses. With a seed this replica is
+    /// an observer: it is in no configuration, has no port, and copies the state at each start. Default empty: a member.
+    /// </summary>
+    public IReadOnlyList<string> Seeds { get; set; } = [];
+
     /// <summary>Token that keeps clusters apart. Default "loom-cluster".</summary>
     public string ClusterToken { get; set; } = RaftOptionTable.ClusterToken.Default;
 
@@ -293,6 +299,7 @@ public sealed class LoomOptions
             DataDirectory = DataDirectory,
             InitialCluster = InitialCluster,
             JoinOnly = JoinOnly,
+            Seeds = Seeds,
             ClusterToken = ClusterToken,
             ListenPeerUrls = ListenPeerUrls,
             PeerTls = PeerTls,
@@ -318,6 +325,12 @@ public sealed class LoomOptions
     internal List<string> Errors() =>
         [
             .. ToRaft().Errors(),
+            .. Seeds.Count > 0 && (BackupSchedule.Length > 0 || AuditRetentionBytes > 0)
+                ?
+                [
+                    "An observer keeps no file when it stops: set BackupSchedule and AuditRetentionBytes on members only.",
+                ]
+                : (string[])[],
             .. StoreOptionTable.MaxRequestBytes.Errors(MaxRequestBytes),
             .. StoreOptionTable.MaxTransactionOperations.Errors(MaxTransactionOperations),
             .. StoreOptionTable.RecordMemoryBytes.Errors(RecordMemoryBytes),

@@ -110,6 +110,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The journal of events, which closes with the replica. Null: nothing is on a disk.</summary>
     public EventKeeper? Events { get; init; }
 
+    /// <summary>The folder of an observer, which is deleted after the node has closed. Null: a member.</summary>
+    public IDisposable? Scratch { get; init; }
+
     /// <summary>Renewals of leases by all callers, on their way to the log.</summary>
     public LeaseRenewals Renewals { get; private set; }
 
@@ -191,6 +194,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             )
             .ConfigureAwait(false);
         await node.DisposeAsync().ConfigureAwait(false);
+        Scratch?.Dispose();
         metrics?.Dispose();
         Machine.Waiters.Close();
         isClosed = true;

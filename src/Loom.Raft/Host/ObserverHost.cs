@@ -1,0 +1,249 @@
+using System.Runtime.InteropServices;
+using Loom.Raft.Diagnostics;
+using Loom.Raft.Model;
+using Loom.Raft.Observers;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+using Loom.Raft.Rpc;
+using Loom.Raft.Sessions;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Raft.Host;
+
+/// <summary>
+/// One observer in this process, from its opening to its closing. It has no log, no identity on disk and no port.
+/// A failure of any thread ends the observer, never the process.
+/// </summary>
+internal sealed class ObserverHost : RaftHost
+{
+    private const long LongestSleep = 1_000_000_000;
+
+    private readonly IReplicatedStateMachine machine;
+    private readonly ObserverCore core;
+    private readonly Applier apply;
+    private readonly ApplierThread applier;
+    private readonly SourceFollower follower;
+    private readonly Thread loop;
+    private List<ReplicaEvent> spare = [];
+    private long openedAt;
+    private volatile bool hasReaders;
+
+    public ObserverHost(HostSettings settings, IReplicatedStateMachine machine)
+        : base(settings)
+    {
+        this.machine = machine;
+        MemberId id = new(settings.Seed | 1);
+        Board = new StatusBoard(id, new Configuration(PlacementGoal.Majority, [], []));
+        core = new ObserverCore(OptionsOf(settings, id), Now);
+        apply = new Applier(machine, new SessionTable());
+        CheckpointTaker checkpoints = new(
+            apply,
+            new CheckpointPace(Now, settings.Options.SnapshotCount),
+            0,
+            Context.Inbox,
+            Context.Now
+        );
+        applier = new(
+            apply,
+            checkpoints,
+            Context.Turn,
+            Context.Metrics,
+            Context.Now,
+            static done => done.Dispose(),
+            Context.Log,
+            Context.NewThread
+        );
+        follower = new SourceFollower(Context, Board, machine, core.Fed, Open);
+        loop = Context.NewThread("loom loop", Run);
+        Rpc = new MemberRpc(
+            new RpcHandlers(),
+            () => (id, Board.Configuration),
+            static (_, _, _) => Task.FromResult(RpcResponse.None("cannot be asked through an observer. Ask a member"))
+        );
+    }
+
+    public override StatusBoard Board { get; }
+
+    public override MemberRpc Rpc { get; }
+
+    public override string? Problem => follower.Problem;
+
+    public override bool IsFormed => Board.Status.ClusterId != 0;
+
+    public override long FormedAt => Volatile.Read(ref openedAt);
+
+    public override string Token => Context.Options.ClusterToken;
+
+    public override void Start(CancellationToken cancellationToken)
+    {
+        Context.Metrics.Observe(Status, () => Board.LeaderChanges, () => Calls.Proposals.Count);
+        loop.Start();
+        follower.Start();
+    }
+
+    /// <summary>An observer holds no lease. Its next round of reads may use that of its source (O4).</summary>
+    public override ReadLease? TakeReadLease()
+    {
+        hasReaders = true;
+        return null;
+    }
+
+    public override RaftNodeStatus Status() => Board.Status with { Problem = Problem, Snapshot = follower.Progress };
+
+    public override Task DrainAsync() =>
+        IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
+
+    public override void Dispose()
+    {
+        long closeBy = Now + Context.Settings.CloseLimit;
+        follower.Stop();
+        bool isFree = follower.Join(Remaining());
+        Post(Closing.Instance);
+        Context.Stop();
+        isFree &= loop.Join(Remaining());
+        Context.Inbox.Close();
+        Calls.FailAll(
+            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.Unknown),
+            CallErrors.Of(RaftErrorCode.Stopped, WriteOutcome.NotApplied)
+        );
+        Board.Publish(
+            Board.Status with
+            {
+                Role = Board.HasFailed ? NodeRole.Failed : NodeRole.Stopped,
+            },
+            Board.Configuration
+        );
+        Context.Metrics.Dispose();
+        if (!(applier.Stop(Remaining()) && isFree))
+        {
+            Context.Log.LogError(RaftEvents.ThreadDidNotEnd, "The state machine did not end in time; it is not closed");
+        }
+        else if (FormedAt != 0)
+        {
+            ReplicaClosing.Abandon(Context, Context.Inbox.TakeAll([]));
+            _ = Context.TryClose("state machine", machine.Close);
+        }
+
+        TimeSpan Remaining() => TimeSpan.FromTicks(Math.Max(100_000_000, closeBy - Now) / 100);
+    }
+
+    private static ReplicaOptions OptionsOf(HostSettings settings, MemberId id) =>
+        new()
+        {
+            Id = id,
+            Incarnation = settings.Seed | 1,
+            Seed = settings.Seed * 0xB5026F5AA96619E9,
+            ClusterId = 0,
+            HeartbeatInterval = settings.Options.HeartbeatInterval.Ticks * 100,
+            ElectionTimeout = settings.Options.ElectionTimeout.Ticks * 100,
+            MaxProposalBytes = settings.Options.MaxProposalBytes,
+        };
+
+    /// <summary>The machine must know its cluster, so the first source opens it.</summary>
+    private void Open(ulong clusterId)
+    {
+        if (FormedAt == 0)
+        {
+            _ = apply.Open(new StateOrigin(clusterId, Board.Status.MemberId, 0, 0));
+            Volatile.Write(ref openedAt, Now);
+            if (apply.AppliedIndex > 0)
+            {
+                throw RaftException.CannotOpen("An observer begins without a state. Give it an empty directory.");
+            }
+
+            applier.Start();
+        }
+    }
+
+    private void Run()
+    {
+        try
+        {
+            Step();
+            Context.Turn.Open(Step);
+            while (!Context.IsStopping)
+            {
+                _ = Context.Turn.Sleep(Context.Now);
+                Context.Turn.RunOwn(Step);
+            }
+
+            Context.Turn.Close();
+            Step();
+        }
+        catch (Exception e)
+        {
+            // The core never throws, so this is a bug of the host.
+            Fail(e);
+            Calls.FailAll(CallErrors.Failed(e, WriteOutcome.Unknown), CallErrors.Failed(e, WriteOutcome.NotApplied));
+        }
+    }
+
+    /// <summary>On the thread whose turn it is.</summary>
+    private void Step()
+    {
+        List<ReplicaEvent> events = Context.Inbox.TakeAll(spare);
+        long now = Now;
+        ReplicaEffects effects = core.Step(now, CollectionsMarshal.AsSpan(events));
+        events.Clear();
+        spare = events;
+        Send(effects);
+        effects.Apply.ForEach(applier.Give);
+        effects.Captures.ForEach(applier.Give);
+        if (effects.Install is { } state)
+        {
+            applier.Give(state);
+        }
+
+        effects.Discarded.ForEach(one => Context.TryClose("collected state", one.Installation.Dispose));
+        Publish(effects);
+        CallCompletion.GiveAll(effects);
+        Context.Turn.DueAt = Math.Min(effects.NextWake, now + LongestSleep);
+    }
+
+    private void Send(ReplicaEffects effects)
+    {
+        effects.Forward.ForEach(follower.Send);
+        if (core.Round != 0)
+        {
+            follower.Send(new ReadRound(core.Round, hasReaders));
+            hasReaders = false;
+        }
+    }
+
+    /// <summary>Before any caller has its result: a caller that reads the status finds its own write in it.</summary>
+    private void Publish(ReplicaEffects effects)
+    {
+        if (effects.Failure is { } failure && !Board.HasFailed)
+        {
+            Fail(failure);
+        }
+
+        if (effects.StatusChanged)
+        {
+            Configuration members = core.Fed.Members?.Configuration ?? Board.Configuration;
+            if (!ReferenceEquals(members, Board.Configuration))
+            {
+                follower.Dialler.Members = members;
+            }
+
+            Board.Publish(core.CaptureStatus(), members);
+        }
+    }
+
+    private void Fail(Exception failure)
+    {
+        follower.Stop();
+        if (core.DivergedAt > 0)
+        {
+            _ = Context.TryClose("wrong state", machine.Condemn);
+        }
+
+        Context.Log.LogCritical(
+            RaftEvents.ObserverFailed,
+            failure,
+            "This observer has failed: {Reason}",
+            failure.Message
+        );
+        Board.Fail(failure);
+    }
+}

@@ -1,0 +1,115 @@
+using Loom.Raft.Model;
+using Loom.Raft.Replica;
+
+namespace Loom.Raft.Host;
+
+/// <summary>What <c>RaftNode</c> holds: a member or an observer. Both have a loop, which takes calls from an inbox.</summary>
+internal abstract class RaftHost(HostSettings settings) : IDisposable
+{
+    public abstract StatusBoard Board { get; }
+
+    public abstract MemberRpc Rpc { get; }
+
+    public WaitingCalls Calls { get; } = new();
+
+    public long Now => Context.Now();
+
+    /// <summary>What keeps this replica from its cluster, or null.</summary>
+    public abstract string? Problem { get; }
+
+    /// <summary>It has opened its state, and takes calls.</summary>
+    public abstract bool IsFormed { get; }
+
+    /// <summary>Null until the cluster has formed, and on an observer.</summary>
+    public virtual EntryHistory? History => null;
+
+    /// <inheritdoc cref="MemberStart.FormedAt"/>
+    public abstract long FormedAt { get; }
+
+    /// <inheritdoc cref="MemberStart.ListenTime"/>
+    public virtual long ListenTime => 0;
+
+    /// <inheritdoc cref="MemberStart.Token"/>
+    public abstract string Token { get; }
+
+    /// <inheritdoc cref="MemberStart.RecoveredCommit"/>
+    public virtual long RecoveredCommit => 0;
+
+    /// <summary>When a call that begins now has waited too long, in ns.</summary>
+    public long Deadline => Now + (Context.Options.RequestTimeout.Ticks * 100);
+
+    protected HostContext Context { get; } = new(settings);
+
+    /// <summary>Starts the threads.</summary>
+    public abstract void Start(CancellationToken cancellationToken);
+
+    /// <summary>The read lease of this replica, if it is valid now. The read must have begun before this call (G4).</summary>
+    public abstract ReadLease? TakeReadLease();
+
+    /// <summary>Status with what the connections know.</summary>
+    public abstract RaftNodeStatus Status();
+
+    /// <summary>Stops new calls, and waits a moment for those that run.</summary>
+    public abstract Task DrainAsync();
+
+    /// <summary>Ends the threads and closes the files. Blocks; safe after a partial start.</summary>
+    public abstract void Dispose();
+
+    /// <summary>False: the inbox is full, or closed.</summary>
+    public bool TryPost(ReplicaEvent happened) => Context.Inbox.TryPost(happened, 0);
+
+    /// <inheritdoc cref="TryPost"/>
+    public bool TryWrite(CallerEvent write, long bytes) => Context.Writes.TryEnter(write, bytes);
+
+    /// <summary>For a call that the inbox did not take: the inbox is full, or the member has stopped.</summary>
+    public RaftException Refusal() =>
+        CallErrors.Of(
+            Context.Inbox.IsClosed ? RaftErrorCode.Stopped : RaftErrorCode.Overloaded,
+            WriteOutcome.NotApplied
+        );
+
+    public void Post(ReplicaEvent happened) => Context.Inbox.Post(happened);
+
+    /// <summary>A barrier by a lease that the caller has taken.</summary>
+    public ValueTask<long> ReadBarrier(ReadLease lease, CancellationToken cancellationToken) =>
+        lease.Index <= lease.Applied && !cancellationToken.IsCancellationRequested
+            ? new(lease.Index)
+            : ReadBarrier((lease.Term, lease.Index), cancellationToken);
+
+    /// <param name="leased">The entry that a read lease has named; default: the leader is asked.</param>
+    /// <param name="cancellationToken">Stops the waiting.</param>
+    public ValueTask<long> ReadBarrier((long Term, long Index) leased, CancellationToken cancellationToken)
+    {
+        if (cancellationToken.IsCancellationRequested)
+        {
+            return ValueTask.FromException<long>(CallErrors.CancelledBefore());
+        }
+        Call<long> call = Calls.Reads.Rent();
+        ReadRequest request = new(Deadline, call) { Leased = leased };
+        ValueTask<long> task = call.Task;
+        if (cancellationToken.CanBeCanceled)
+        {
+            call.CancelWith(Abandoning(new ReadAbandoned(request), cancellationToken));
+        }
+        if (!Context.Reads.TryEnter(new ReadRequested(request), 0))
+        {
+            call.Fail(Refusal());
+        }
+        else if (cancellationToken.IsCancellationRequested)
+        {
+            Post(new ReadAbandoned(request));
+        }
+        return task;
+    }
+
+    /// <summary>Posts the event when the token fires.</summary>
+    public CancellationTokenRegistration Abandoning(ReplicaEvent abandoned, CancellationToken token) =>
+        token.UnsafeRegister(
+            static state =>
+            {
+                (RaftHost host, ReplicaEvent happened) = ((RaftHost, ReplicaEvent))state!;
+                host.Post(happened);
+            },
+            (this, abandoned)
+        );
+}

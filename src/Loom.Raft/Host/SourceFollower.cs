@@ -1,0 +1,170 @@
+using System.Net.Sockets;
+using Loom.Raft.Diagnostics;
+using Loom.Raft.Observers;
+using Loom.Raft.Platform;
+using Loom.Raft.Replica;
+using Loom.Raft.Snapshots;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Raft.Host;
+
+/// <summary>The threads of an observer that keep it connected: one receives, one sends, and one looks for the way home.</summary>
+internal sealed class SourceFollower
+{
+    private const long MostWaitingBytes = 32 << 20;
+    private const int RetryMilliseconds = 200;
+    private const int HomeTimeouts = 5;
+
+    private readonly HostContext context;
+    private readonly FedEntries fed;
+    private readonly StatusBoard board;
+    private readonly Action<ulong> found;
+    private readonly FeedReceiver receiver;
+    private readonly Thread thread;
+    private readonly LogThrottle problemLine = new();
+    private volatile SourceConnection? current;
+    private volatile string? problem = "no seed has responded yet";
+
+    /// <param name="context">What the observer's threads share.</param>
+    /// <param name="board">Its status.</param>
+    /// <param name="machine">Collects snapshots.</param>
+    /// <param name="fed">What waits for the applier.</param>
+    /// <param name="found">Told the cluster's id before each source sends anything.</param>
+    public SourceFollower(
+        HostContext context,
+        StatusBoard board,
+        IReplicatedStateMachine machine,
+        FedEntries fed,
+        Action<ulong> found
+    )
+    {
+        (this.context, this.board, this.fed, this.found) = (context, board, fed, found);
+        Dialler = new(
+            board.Status.MemberId,
+            context.Options,
+            context.Settings.Channels,
+            context.Settings.Tls,
+            context.Now
+        );
+        receiver = new FeedReceiver(machine, Post);
+        thread = context.NewThread("loom observe", Run);
+    }
+
+    public SourceDialler Dialler { get; }
+
+    /// <summary>Why the observer has no source, or null.</summary>
+    public string? Problem => problem;
+
+    public SnapshotProgress? Progress => receiver.Progress;
+
+    // Never disposed of: late threads may wait for it.
+    private ManualResetEventSlim Stopped { get; } = new();
+
+    public void Start()
+    {
+        thread.Start();
+        if (context.Options.Datacenter is not null)
+        {
+            context.NewThread("loom observe home", ReturnHome).Start();
+        }
+    }
+
+    /// <summary>Without a source the message is dropped. The loop hears of the loss, and sends it again.</summary>
+    public void Send(object message) => current?.Send(message);
+
+    /// <summary>Never waits.</summary>
+    public void Stop()
+    {
+        Stopped.Set();
+        Dialler.Close();
+        current?.Dispose();
+    }
+
+    /// <summary>After <see cref="Stop"/>. False: it is stuck in the machine.</summary>
+    public bool Join(TimeSpan limit) => thread.ThreadState.HasFlag(ThreadState.Unstarted) || thread.Join(limit);
+
+    private void Run()
+    {
+        MemberId failed = MemberId.None;
+        while (!Stopped.IsSet)
+        {
+            List<string> problems = [];
+            long began = context.Now();
+            using SourceConnection? connection = Dialler.Dial(receiver.Received, board.Status.Leader, failed, problems);
+            if (connection is not null)
+            {
+                problems = [Follow(connection)];
+                failed = connection.Source;
+            }
+
+            Report(problems);
+
+            // A source that has served for a while is replaced at once. Observers must not all dial in step.
+            if (connection is null || context.Now() - began < RetryMilliseconds * 1_000_000L)
+            {
+                _ = Stopped.Wait(
+                    System.Security.Cryptography.RandomNumberGenerator.GetInt32(
+                        RetryMilliseconds / 2,
+                        RetryMilliseconds
+                    )
+                );
+            }
+        }
+    }
+
+    /// <summary>Returns why the connection has ended.</summary>
+    private string Follow(SourceConnection connection)
+    {
+        string name = Dialler.Members?.Find(connection.Source)?.Label ?? $"{connection.Source}";
+        found(Dialler.ClusterId);
+        (current, problem) = (connection, null);
+        context.NewThread("loom observe send", connection.SendAll).Start();
+        context.Log.LogInformation(RaftEvents.SourceFound, "The member {Source} feeds this observer", name);
+        try
+        {
+            Post(new SourceChanged(connection.Source));
+            receiver.ReceiveAll(connection, Dialler.ClusterId);
+            return "";
+        }
+        catch (Exception e)
+            when (e is IOException or SocketException or ObjectDisposedException or InstallationException)
+        {
+            return $"{name}: {e.Message.TrimEnd('.')}.";
+        }
+        finally
+        {
+            current = null;
+            context.Inbox.Post(new SourceChanged(MemberId.None));
+        }
+    }
+
+    /// <summary>An applier that is behind stops the reading. The source then hangs up, and a snapshot follows.</summary>
+    private void Post(ReplicaEvent happened)
+    {
+        while (happened is FeedBatch && fed.WaitingBytes > MostWaitingBytes && !Stopped.Wait(5)) { }
+
+        context.Turn.Bring(happened);
+        ObjectDisposedException.ThrowIf(Stopped.IsSet, this);
+    }
+
+    private void Report(List<string> problems)
+    {
+        problem = $"no member feeds this observer. {string.Join(" ", problems.Distinct().Take(8))}";
+        if (!Stopped.IsSet && problemLine.TryTake(context.Now()))
+        {
+            context.Log.LogWarning(RaftEvents.SourceLost, "This observer looks for a source: {Problem}", problem);
+        }
+    }
+
+    private void ReturnHome()
+    {
+        while (!Stopped.Wait(HomeTimeouts * context.Options.ElectionTimeout))
+        {
+            // A snapshot would begin again.
+            if (current is { } away && Progress is null && Dialler.IsAway(away.Source) && Dialler.ProbeHome())
+            {
+                away.Dispose();
+            }
+        }
+    }
+}

@@ -1,0 +1,152 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Log;
+using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>
+/// What an observer has received and not applied: batches of entries and snapshots, in their order. It hands them to
+/// the applier, and compares the hash after each work with that of the source (O2).
+/// </summary>
+internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects) : ILogTerms
+{
+    private readonly Queue<ReplicaEvent> waiting = [];
+    private readonly Queue<Work> works = [];
+    private readonly TermRuns terms = new(0, 0);
+    private InstallWork? installing;
+    private long handedOver;
+    private long waitingBytes;
+
+    /// <summary>The applied state.</summary>
+    public OpenedState State { get; private set; }
+
+    /// <summary>In force at <see cref="State"/>. Null before the first snapshot.</summary>
+    public ConfigurationAt? Members { get; private set; }
+
+    /// <summary>Any thread may look. The observer reads no further while it is high.</summary>
+    public long WaitingBytes => Volatile.Read(ref waitingBytes);
+
+    long ILogTerms.BaseIndex => State.Index;
+
+    long ILogTerms.TermAt(long index) => terms.TermAt(index);
+
+    public void Add(FeedBatch batch)
+    {
+        waiting.Enqueue(batch);
+        Volatile.Write(ref waitingBytes, waitingBytes + batch.Bytes);
+    }
+
+    public void Add(SnapshotCollected snapshot) => waiting.Enqueue(snapshot);
+
+    /// <exception cref="RaftException">The cluster uses a version that this build does not speak.</exception>
+    public void HandOver(Proposer proposer)
+    {
+        while (installing is null && works.Count < options.MaxApplyWorks && waiting.TryPeek(out ReplicaEvent? next))
+        {
+            if (next is not SnapshotCollected snapshot)
+            {
+                HandOverEntries(proposer);
+            }
+            else if (works.Count == 0)
+            {
+                _ = Supported(snapshot.Manifest.Configuration);
+                _ = waiting.Dequeue();
+                effects.Install = installing = new(snapshot.Manifest, snapshot.Installation, proposer.Inquire());
+            }
+            else
+            {
+                return;
+            }
+        }
+    }
+
+    /// <summary>False: the state here differs from that of the source.</summary>
+    public bool Applied(AppliedBatch batch)
+    {
+        State = new OpenedState(batch.LastIndex, batch.LastTerm, batch.ClusterTime, batch.ApplyHash, 0, 0);
+        terms.MoveBase(batch.LastIndex, batch.LastTerm);
+        if (!batch.EndsWork)
+        {
+            return true;
+        }
+
+        Work work = works.Dequeue();
+        Members = work.Members ?? Members;
+        return work.Hash == batch.ApplyHash;
+    }
+
+    /// <summary>Returns what the applier was given.</summary>
+    public InstallWork Installed(in OpenedState state)
+    {
+        InstallWork work = installing ?? throw new InvalidOperationException("no state was being installed");
+        (installing, State, handedOver, Members) = (null, state, state.Index, work.Manifest.Configuration);
+        terms.RestartAt(state.Index, state.Term);
+        return work;
+    }
+
+    /// <summary>Nothing more is applied.</summary>
+    public void Discard()
+    {
+        foreach (SnapshotCollected snapshot in waiting.OfType<SnapshotCollected>())
+        {
+            effects.Discarded.Add(new DiscardedSnapshot(snapshot.Installation, "this observer has ended"));
+        }
+
+        waiting.Clear();
+    }
+
+    private static ConfigurationAt Supported(ConfigurationAt members) =>
+        members.Configuration.FeatureLevel <= FeatureLevel.Newest
+            ? members
+            : throw new RaftException(
+                RaftErrorCode.Failed,
+                $"the cluster uses version {members.Configuration.FeatureLevel} of the protocol, and this observer speaks {FeatureLevel.Newest}. Install the version of Loom that the members run"
+            );
+
+    private void HandOverEntries(Proposer proposer)
+    {
+        List<Entry> entries = [];
+        List<LocalEntry> local = [];
+        Work work = default;
+        long bytes = 0;
+        while (
+            entries.Count < options.MaxApplyEntries
+            && bytes < options.MaxApplyBytes
+            && waiting.TryPeek(out ReplicaEvent? next)
+            && next is FeedBatch batch
+        )
+        {
+            _ = waiting.Dequeue();
+            bytes += batch.Bytes;
+            foreach (Entry entry in batch.Entries.Where(entry => entry.Index > handedOver))
+            {
+                handedOver = entry.Index;
+                terms.Append(entry.Index, entry.Term);
+                if (proposer.OnCommitted(entry, out bool wantsResult))
+                {
+                    local.Add(new LocalEntry(entries.Count, wantsResult));
+                }
+
+                entries.Add(entry);
+                work = new Work(batch.Hash, MembersIn(entry) ?? work.Members);
+            }
+        }
+
+        Volatile.Write(ref waitingBytes, waitingBytes - bytes);
+        if (entries.Count > 0)
+        {
+            works.Enqueue(work);
+            effects.Apply.Add(new ApplyWork(entries, local));
+        }
+    }
+
+    private static ConfigurationAt? MembersIn(in Entry entry) =>
+        entry.Kind == EntryKind.Configuration
+            ? Supported(new ConfigurationAt(entry.Index, ConfigurationCodec.Decode(entry.Body.Span)))
+            : null;
+
+    /// <summary>The source's hash behind a work, and the last configuration in it.</summary>
+    private readonly record struct Work(UInt128 Hash, ConfigurationAt? Members);
+}

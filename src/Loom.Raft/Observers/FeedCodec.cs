@@ -1,0 +1,72 @@
+using System.Buffers.Binary;
+using Loom.Raft.Consensus;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>
+/// Bodies of the frames of an observer's channel. Writes and snapshots travel in the frames that members use.
+/// <code>
+///  Subscribe     last entry that the observer has i64; 0: it has no state
+///  Feed          term i64 │ leader u64 │ applied i64 │ log time i64 │ hash u128 │ index before the first i64 │ entries
+///  ReadRequest   round u64 │ may use a read lease u8
+///  ReadResponse  round u64 │ read index i64; -1: refused
+/// </code>
+/// </summary>
+internal static class FeedCodec
+{
+    /// <summary>A source sends at least so often. Both ends know it, whatever their options say.</summary>
+    public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(250);
+
+    public static void Encode(WireWriter writer, FeedBatch batch)
+    {
+        writer.Int64(batch.Source.Term);
+        writer.UInt64(batch.Source.Leader.Value);
+        writer.Int64(batch.Source.Applied);
+        writer.Int64(batch.Source.LogTime);
+        BinaryPrimitives.WriteUInt128LittleEndian(writer.Reserve(16), batch.Hash);
+        writer.Int64(batch.Entries.Count == 0 ? 0 : batch.Entries[0].Index - 1);
+        MessageCodec.EncodeEntries(writer, batch.Entries);
+    }
+
+    /// <exception cref="WireException">Not a batch.</exception>
+    public static FeedBatch DecodeBatch(ReadOnlySpan<byte> body)
+    {
+        WireReader reader = new(body);
+        SourceView view = new(reader.Int64(), new MemberId(reader.UInt64()), reader.Int64(), reader.Int64());
+        UInt128 hash = BinaryPrimitives.ReadUInt128LittleEndian(reader.Take(16));
+        long previous = reader.Int64();
+        return new FeedBatch(MessageCodec.DecodeEntries(ref reader, previous), hash, view);
+    }
+
+    public static void Encode(WireWriter writer, ReadRound round)
+    {
+        writer.UInt64(round.Context);
+        writer.Bool(round.MayUseLease);
+    }
+
+    /// <exception cref="WireException">Not a request.</exception>
+    public static ReadRound DecodeRound(ReadOnlySpan<byte> body)
+    {
+        WireReader reader = new(body);
+        return new ReadRound(reader.UInt64(), reader.Bool());
+    }
+
+    public static void Encode(WireWriter writer, ReadResponse response)
+    {
+        writer.UInt64(response.Context);
+        writer.Int64(response.Index);
+    }
+
+    /// <exception cref="WireException">Not a response.</exception>
+    public static ReadResponse DecodeResponse(ReadOnlySpan<byte> body)
+    {
+        WireReader reader = new(body);
+        return new ReadResponse(reader.UInt64(), reader.Int64());
+    }
+}
+
+/// <summary>An observer asks its source for a read index, once for all its reads that wait (R1).</summary>
+/// <param name="Context">Comes back in the response.</param>
+/// <param name="MayUseLease">False for health checks: they must not make the source take a read lease.</param>
+internal readonly record struct ReadRound(ulong Context, bool MayUseLease);

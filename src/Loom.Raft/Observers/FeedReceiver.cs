@@ -1,0 +1,133 @@
+using Loom.Raft.Replica;
+using Loom.Raft.Snapshots;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>
+/// Turns what an observer's sources send into events of its loop, without a gap: entries, and a snapshot before the
+/// entries that follow it. Only the receiving thread is in here.
+/// </summary>
+/// <param name="machine">Collects a snapshot.</param>
+/// <param name="post">Gets each event. It may wait.</param>
+internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<ReplicaEvent> post)
+{
+    /// <summary>Of the entries that come beside a snapshot. With more, the observer begins again.</summary>
+    private const long MostHeldBytes = 256 << 20;
+
+    private readonly List<FeedBatch> held = [];
+    private long heldBytes;
+    private InboundSnapshot? inbound;
+    private volatile SnapshotProgress? progress;
+
+    /// <summary>The last entry that the loop was given, in a batch or a snapshot. 0: none.</summary>
+    public long Received { get; private set; }
+
+    /// <summary>Any thread may look. Null: no snapshot is on its way in.</summary>
+    public SnapshotProgress? Progress => progress;
+
+    /// <summary>Ends only with an exception.</summary>
+    /// <exception cref="InstallationException">The snapshot is damaged, or has no space here.</exception>
+    public void ReceiveAll(SourceConnection connection, ulong clusterId)
+    {
+        try
+        {
+            while (true)
+            {
+                (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive();
+                Take(kind, body, connection.Source, clusterId);
+            }
+        }
+        finally
+        {
+            inbound?.Discard();
+            Forget();
+        }
+    }
+
+    private void Take(FrameKind kind, ReadOnlyMemory<byte> body, MemberId source, ulong clusterId)
+    {
+        switch (kind)
+        {
+            case FrameKind.Feed:
+                Take(FeedCodec.DecodeBatch(body.Span));
+                break;
+            case FrameKind.Forward:
+                post(new PeerForward(ForwardCodec.Decode(body.Span)));
+                break;
+            case FrameKind.ReadResponse:
+                post(new ReadIndexReceived(FeedCodec.DecodeResponse(body.Span)));
+                break;
+            case FrameKind.SnapshotOffer when inbound is null:
+                Begin(TransferCodec.DecodeOffer(body.Span), source, clusterId);
+                break;
+            case FrameKind.SnapshotChunk when inbound is not null:
+                (long number, StateChunk chunk) = TransferCodec.DecodeChunk(body);
+                inbound.Take(number, chunk);
+                progress = new(
+                    source,
+                    inbound.Position.Bytes,
+                    Math.Max(inbound.EstimatedBytes, inbound.Position.Bytes)
+                );
+                break;
+            case FrameKind.SnapshotEnd when inbound?.IsWhole(TransferCodec.DecodeEnd(body.Span)) == true:
+                Complete(inbound);
+                break;
+            default:
+                throw new WireException($"an unexpected frame of kind {(byte)kind}");
+        }
+    }
+
+    private void Take(FeedBatch batch)
+    {
+        if (batch.Entries.Count > 0 && inbound is not null)
+        {
+            heldBytes += batch.Bytes;
+            held.Add(
+                heldBytes <= MostHeldBytes
+                    ? batch
+                    : throw new IOException("the cluster writes faster than its snapshot arrives")
+            );
+            return;
+        }
+
+        if (batch.Entries is [var first, ..] && (Received == 0 || first.Index > Received + 1))
+        {
+            throw new WireException($"entry {first.Index} does not follow entry {Received}");
+        }
+
+        Received = batch.Entries is [.., var last] ? Math.Max(Received, last.Index) : Received;
+        post(batch);
+    }
+
+    private void Begin(SnapshotOffer offer, MemberId source, ulong clusterId)
+    {
+        InstallationException.Guard(() =>
+        {
+            SnapshotManifest manifest = SnapshotManifestCodec.Decode(offer.Manifest.Span);
+            if (manifest.ClusterId != clusterId || manifest.At.Index <= Received)
+            {
+                throw new WireException($"a snapshot of entry {manifest.At.Index} of cluster {manifest.ClusterId:x}");
+            }
+
+            inbound = new(source, manifest, machine.BeginInstall(manifest.At, manifest.Header), offer.EstimatedBytes);
+        });
+        progress = new SnapshotProgress(source, 0, offer.EstimatedBytes);
+    }
+
+    private void Complete(InboundSnapshot whole)
+    {
+        whole.Complete();
+        Received = whole.Manifest.At.Index;
+        post(new SnapshotCollected(whole.Manifest, whole.HandOver()));
+        FeedBatch[] behind = [.. held];
+        Forget();
+        Array.ForEach(behind, Take);
+    }
+
+    private void Forget()
+    {
+        (inbound, progress, heldBytes) = (null, null, 0);
+        held.Clear();
+    }
+}

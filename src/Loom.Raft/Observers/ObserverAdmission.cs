@@ -1,0 +1,55 @@
+using System.Security.Cryptography.X509Certificates;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>Who may observe a cluster (O5). An observer sees all data and may write all keys, as a member does.</summary>
+internal static class ObserverAdmission
+{
+    /// <summary>
+    /// An observer has no address. The CA alone is not enough, because it may also sign the certificates of clients.
+    /// </summary>
+    public const string HostName = "loom-observer";
+
+    /// <summary>Null: the caller may observe.</summary>
+    /// <param name="theirs">What the caller says.</param>
+    /// <param name="certificate">What it has shown; null: the port asks for none.</param>
+    /// <param name="tokenHash">Of the cluster.</param>
+    /// <param name="clusterId">Of the cluster.</param>
+    /// <param name="members">In force.</param>
+    public static (HelloVerdict Verdict, string Reason)? Refusal(
+        PeerHello theirs,
+        X509Certificate2? certificate,
+        ulong tokenHash,
+        ulong clusterId,
+        Configuration members
+    ) =>
+        certificate is not null && !IsOfCluster(certificate, members)
+            ? (
+                HelloVerdict.WrongMember,
+                $"the certificate of the observer ({certificate.Subject}) is not one of a member. Give it one whose subject alternative names hold {HostName}"
+            )
+        : theirs.TokenHash != tokenHash
+            ? (
+                HelloVerdict.WrongCluster,
+                "the observer has another cluster token. Give it the ClusterToken of the members"
+            )
+        : theirs.ClusterId != 0 && theirs.ClusterId != clusterId
+            ? (
+                HelloVerdict.WrongCluster,
+                "the observer holds the data of another cluster. If that one was restored or recovered, restart the observer"
+            )
+        : theirs.Speaks.Newest < members.FeatureLevel
+            ? (
+                HelloVerdict.TooOld,
+                $"the cluster uses version {members.FeatureLevel} of the protocol, and the observer speaks {theirs.Speaks.Newest}. Install the version of Loom that the members run"
+            )
+        : null;
+
+    /// <summary>A wildcard does not count for the name of observers: the operator must have meant it.</summary>
+    private static bool IsOfCluster(X509Certificate2 certificate, Configuration members) =>
+        certificate.MatchesHostname(HostName, allowWildcards: false, allowCommonName: false)
+        || members
+            .Members.SelectMany(member => member.PeerUrls)
+            .Any(url => certificate.MatchesHostname(PeerAddress.Parse(url).Host));
+}

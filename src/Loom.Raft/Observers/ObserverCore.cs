@@ -1,0 +1,321 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+using Loom.Raft.Snapshots;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>
+/// An observer without threads, tasks or sockets (T2): a replica that has no log and no vote. It applies what its source
+/// sends. Its writes and reads are those of a member, with the source in the place of the leader (O3, O4).
+/// </summary>
+internal sealed class ObserverCore
+{
+    private const int TimeoutsWithoutSource = 3;
+
+    private readonly ReplicaOptions options;
+    private readonly ReplicaEffects effects = new();
+    private readonly SeededRandom random;
+    private readonly Forwarder forwarder;
+    private readonly Proposer proposer;
+    private readonly ReadBarrier reads;
+    private readonly List<Pending> none = [];
+    private SourceView view;
+    private ulong clusterId;
+    private long lostAt;
+    private bool noQuorum;
+    private bool isStopped;
+    private string? applyPause;
+
+    public ObserverCore(ReplicaOptions options, long now)
+    {
+        (this.options, lostAt) = (options, now);
+        random = new SeededRandom(options.Seed ^ options.Incarnation);
+        Fed = new FedEntries(options, effects);
+        forwarder = new Forwarder(options, Fed, effects.Forward, random.Next());
+        proposer = new Proposer(options, forwarder, effects.Proposals, random.Next());
+        reads = new ReadBarrier(options, effects.Reads);
+    }
+
+    public FedEntries Fed { get; }
+
+    /// <summary>The member that feeds this observer, or none.</summary>
+    public MemberId Source { get; private set; }
+
+    /// <summary>The round of reads that the last step asks of the source, or 0.</summary>
+    public ulong Round { get; private set; }
+
+    /// <summary>The state differed from the source's at this index, and must serve no read. 0: it has not.</summary>
+    public long DivergedAt { get; private set; }
+
+    private long NoQuorumAt =>
+        Source.IsNone ? lostAt + (TimeoutsWithoutSource * options.ElectionTimeout) : long.MaxValue;
+
+    private RaftErrorCode Refusal =>
+        effects.Failure is not null ? RaftErrorCode.Failed
+        : isStopped ? RaftErrorCode.Stopped
+        : noQuorum ? RaftErrorCode.NoQuorum
+        : 0;
+
+    public RaftNodeStatus CaptureStatus() =>
+        new()
+        {
+            ClusterId = clusterId,
+            MemberId = options.Id,
+            Role =
+                effects.Failure is not null ? NodeRole.Failed
+                : isStopped ? NodeRole.Stopped
+                : clusterId == 0 ? NodeRole.Forming
+                : NodeRole.Observer,
+            Source = Source,
+            Term = view.Term,
+            Leader = Source.IsNone ? MemberId.None : view.Leader,
+            LastIndex = Fed.State.Index,
+            CommitIndex = Math.Max(view.Applied, Fed.State.Index),
+            FeatureLevel = Fed.Members?.Configuration.FeatureLevel ?? FeatureLevel.First,
+            AppliedIndex = Fed.State.Index,
+            ClusterTime = Fed.State.ClusterTime,
+            LogTime = Math.Max(view.LogTime, Fed.State.ClusterTime),
+            ApplyHash = Fed.State.ApplyHash,
+            NoQuorum = noQuorum,
+            Failure = effects.Failure?.Message,
+            ApplyPause = applyPause,
+        };
+
+    /// <summary>Takes events in order and returns what to do about them; valid until the next call.</summary>
+    public ReplicaEffects Step(long now, ReadOnlySpan<ReplicaEvent> events)
+    {
+        effects.Clear();
+        Round = 0;
+        foreach (ReplicaEvent one in events)
+        {
+            // Each event is taken, also behind a failure: callers and snapshots must get their end.
+            try
+            {
+                Take(now, one);
+            }
+            catch (Exception error)
+            {
+                Fail(error);
+            }
+        }
+
+        try
+        {
+            Advance(now);
+        }
+        catch (Exception error)
+        {
+            Fail(error);
+        }
+
+        return effects;
+    }
+
+    private void Take(long now, ReplicaEvent one)
+    {
+        switch (one)
+        {
+            case ProposalRequested e:
+                bool lags = view.Applied - Fed.State.Index > options.MaxForwardLag;
+                proposer.Submit(now, e.Request, Refusal == 0 && lags ? RaftErrorCode.Overloaded : Refusal);
+                break;
+            case ProposalAbandoned e:
+                proposer.Abandon(e.Request);
+                break;
+            case ReadRequested e:
+                reads.Submit(now, e.Request, Refusal, term: 0);
+                break;
+            case ReadAbandoned e:
+                reads.Abandon(e.Request);
+                break;
+            case CaptureRequested e when effects.Failure is null && !isStopped:
+                effects.Captures.Add(e);
+                break;
+            case CaptureRequested e:
+                e.Done(null);
+                break;
+            case StateCaptured e:
+                e.Done(Describe(e.State));
+                break;
+            case SnapshotCollected e:
+                Fed.Add(e);
+                break;
+            case IntakeStopped:
+                isStopped = effects.StatusChanged = true;
+                break;
+            case Closing:
+                isStopped = true;
+                End(RaftErrorCode.Stopped);
+                break;
+            default:
+                if (effects.Failure is null)
+                {
+                    TakeInternal(now, one);
+                }
+
+                break;
+        }
+    }
+
+    private void TakeInternal(long now, ReplicaEvent one)
+    {
+        switch (one)
+        {
+            case SourceChanged e:
+                OnSource(now, e.Source);
+                break;
+            case FeedBatch e:
+                OnBatch(now, e);
+                break;
+            case PeerForward { Message: ForwardReceipts receipts }:
+                foreach (ProposalResponse response in receipts.Responses)
+                {
+                    proposer.OnReceipt(now, response);
+                }
+
+                break;
+            case ReadIndexReceived e:
+                reads.OnResponse(now, e.Response, Fed.State.Index);
+                break;
+            case BatchApplied e:
+                OnApplied(e.Batch);
+                break;
+            case SnapshotInstalled e:
+                InstallWork work = Fed.Installed(e.Opened);
+                clusterId = work.Manifest.ClusterId;
+                proposer.OnJump(e.Opened.Index, e.Opened.Term, work.Inquiry, e.Responses);
+                reads.OnApplied(e.Opened.Index);
+                effects.StatusChanged = true;
+                break;
+            case ApplyPaused e:
+                (applyPause, effects.StatusChanged) = (e.Reason, true);
+                break;
+            case ApplyFailed e:
+                Fail(e.Error);
+                break;
+            case HostFailed e:
+                Fail(e.Error);
+                break;
+        }
+    }
+
+    private void OnSource(long now, MemberId source)
+    {
+        proposer.OnDisconnected(Source);
+        (Source, lostAt, effects.StatusChanged) = (source, now, true);
+        if (!source.IsNone)
+        {
+            noQuorum = false;
+            forwarder.Connected(source);
+            reads.OnLeaderChanged(now);
+        }
+    }
+
+    private void OnBatch(long now, FeedBatch batch)
+    {
+        if (!batch.Source.Leader.IsNone && (batch.Source.Leader, batch.Source.Term) != (view.Leader, view.Term))
+        {
+            proposer.OnLeaderChanged();
+            reads.OnLeaderChanged(now);
+        }
+
+        effects.StatusChanged |= batch.Source != view;
+        view = batch.Source;
+        if (batch.Entries.Count > 0)
+        {
+            Fed.Add(batch);
+        }
+    }
+
+    private void OnApplied(AppliedBatch batch)
+    {
+        effects.StatusChanged = true;
+        if (!Fed.Applied(batch))
+        {
+            DivergedAt = batch.LastIndex;
+            throw RaftException.Corruption(
+                $"the data of this observer differs from that of its source at entry {batch.LastIndex}. Restart this process: it then copies the data again"
+            );
+        }
+
+        foreach (LocalOutcome outcome in batch.Local)
+        {
+            proposer.OnOutcome(outcome);
+        }
+
+        proposer.OnApplied(batch.LastIndex);
+        reads.OnApplied(batch.LastIndex);
+    }
+
+    private void Advance(long now)
+    {
+        if (effects.Failure is not null)
+        {
+            Fed.Discard();
+            return;
+        }
+
+        if (!noQuorum && now >= NoQuorumAt)
+        {
+            noQuorum = effects.StatusChanged = true;
+        }
+
+        RaftErrorCode expired = noQuorum ? RaftErrorCode.NoQuorum : RaftErrorCode.DeadlineExceeded;
+        if (now >= proposer.SweepAt)
+        {
+            proposer.Sweep(now, expired);
+        }
+
+        if (now >= reads.SweepAt)
+        {
+            reads.Sweep(now, expired);
+        }
+
+        Fed.HandOver(proposer);
+        proposer.Pump();
+        forwarder.Flush(now, view.Leader.IsNone ? MemberId.None : Source, none);
+        if (effects.Forward.Count > 0)
+        {
+            proposer.NoticeSent(now);
+        }
+
+        Round = Source.IsNone ? 0 : reads.NextRound(now);
+        effects.NextWake = Math.Min(Math.Min(proposer.SweepAt, reads.SweepAt), noQuorum ? long.MaxValue : NoQuorumAt);
+    }
+
+    /// <summary>The applier has reported all earlier works, so the configuration here is that of the state.</summary>
+    private CapturedSnapshot? Describe(IStateSnapshot? state)
+    {
+        if (state is null || effects.Failure is not null || Fed.Members is not { } members)
+        {
+            state?.Dispose();
+            return null;
+        }
+
+        long term = Math.Max(view.Term, state.At.Term);
+        return new(
+            new SnapshotManifest(random.Next() | 1, clusterId, options.Id, term, state.At, members, default),
+            state
+        );
+    }
+
+    private void Fail(Exception error)
+    {
+        if (effects.Failure is null)
+        {
+            (effects.Failure, effects.StatusChanged, effects.NextWake) = (error, true, long.MaxValue);
+            effects.Forward.Clear();
+            effects.Apply.Clear();
+            End(RaftErrorCode.Failed);
+        }
+    }
+
+    private void End(RaftErrorCode code)
+    {
+        proposer.ConcludeAll(code);
+        reads.FailAll(code);
+        Fed.Discard();
+    }
+}

@@ -1,0 +1,92 @@
+using System.Collections.Concurrent;
+using System.Net.Sockets;
+using Loom.Raft.Proposals;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>An observer's connection to its source. One thread receives, and one sends.</summary>
+internal sealed class SourceConnection(ChannelWire wire, MemberId source, ChannelSettings channels) : IDisposable
+{
+    private const int PingMilliseconds = 1000;
+
+    // The session's window and the one round of reads keep it far below this.
+    private const int MostWaiting = 4096;
+
+    private readonly BulkConnection connection = new(wire, source, channels.HandshakeLimit);
+
+    // Never disposed of: the loop may still add to it.
+    private BlockingCollection<object> Waiting { get; } = new(MostWaiting);
+
+    public MemberId Source => source;
+
+    /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
+    /// <param name="after">0: the observer has no state.</param>
+    /// <param name="silence">ns without a message after which the source counts as lost, from then on.</param>
+    public void Subscribe(long after, long silence)
+    {
+        connection.Begin().Int64(after);
+        connection.Send(FrameKind.Subscribe);
+        if (connection.Receive(Frame.MaxBody).Kind != FrameKind.Feed)
+        {
+            throw new WireException("it does not begin with a heartbeat");
+        }
+
+        wire.Socket.ReceiveTimeout = (int)(silence / 1_000_000);
+    }
+
+    /// <summary>The body is valid until the next call.</summary>
+    public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive() =>
+        connection.Receive(
+            Math.Max(2 * channels.MaxMessageBytes, Snapshots.SnapshotManifestCodec.MaxBytes) + Frame.MaxBody
+        );
+
+    /// <summary>Never waits. Each message is sent at most once (P3).</summary>
+    /// <param name="message">A <see cref="ForwardMessage"/> or a <see cref="ReadRound"/>.</param>
+    public void Send(object message)
+    {
+        if (!Waiting.TryAdd(message))
+        {
+            Dispose();
+        }
+    }
+
+    /// <summary>The sending thread. It ends with the connection.</summary>
+    public void SendAll()
+    {
+        try
+        {
+            while (true)
+            {
+                _ = Waiting.TryTake(out object? next, PingMilliseconds);
+                connection.Send(Encode(connection.Begin(), next));
+            }
+        }
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
+        {
+            Dispose();
+        }
+    }
+
+    /// <summary>Any thread. The wake-up makes the sending thread meet the closed socket.</summary>
+    public void Dispose()
+    {
+        connection.Dispose();
+        _ = Waiting.TryAdd(this);
+    }
+
+    private static FrameKind Encode(WireWriter writer, object? message)
+    {
+        switch (message)
+        {
+            case ForwardMessage writes:
+                ForwardCodec.Encode(writer, writes);
+                return FrameKind.Forward;
+            case ReadRound round:
+                FeedCodec.Encode(writer, round);
+                return FrameKind.ReadRequest;
+            default:
+                return FrameKind.Ping;
+        }
+    }
+}

@@ -1,0 +1,196 @@
+using System.Net;
+using System.Net.Sockets;
+using Loom.Raft.Model;
+using Loom.Raft.Tls;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>Finds an observer's source: a member of its own datacenter, else any other, else a seed.</summary>
+internal sealed class SourceDialler(
+    MemberId self,
+    RaftNodeOptions options,
+    ChannelSettings channels,
+    TlsFiles? tls,
+    Func<long> now
+)
+{
+    private readonly Lock gate = new();
+    private readonly HashSet<Socket> dialling = [];
+    private volatile Configuration? members;
+    private ulong clusterId;
+    private bool isClosed;
+
+    /// <summary>Of the first member that responded. The observer follows no other cluster afterwards. 0: none has.</summary>
+    public ulong ClusterId => Volatile.Read(ref clusterId);
+
+    /// <summary>The newest that a member has told, or that the observer has applied.</summary>
+    public Configuration? Members
+    {
+        get => members;
+        set => members = value;
+    }
+
+    /// <summary>The source is in another datacenter, and the observer's own has a member.</summary>
+    public bool IsAway(MemberId source) =>
+        Members is { } known && known.Find(source)?.Datacenter != options.Datacenter && known.Members.Any(IsHome);
+
+    /// <summary>A source that has confirmed that it is current. Null: none, and the problems say why.</summary>
+    /// <param name="after">The last entry that the observer has; 0: it has no state.</param>
+    /// <param name="last">Members that come after the others of their datacenter, such as the leader.</param>
+    /// <param name="failed">The source before. It comes after all members.</param>
+    /// <param name="problems">Gets one sentence for each address that was tried.</param>
+    public SourceConnection? Dial(long after, MemberId last, MemberId failed, List<string> problems)
+    {
+        if (Members is null)
+        {
+            _ = First(options.Seeds, problems, (address, at) => Greet(address, at, static connection =>
+                {
+                    connection.Dispose();
+                    return connection;
+                }));
+        }
+
+        IEnumerable<string> urls = Shuffled(Members?.Members ?? [])
+            .OrderBy(member => (member.Id == failed, !IsHome(member), member.Id == last))
+            .SelectMany(member => member.PeerUrls);
+        return Members is null
+            ? null
+            : First(urls.Union(options.Seeds), problems, (address, at) => Subscribe(address, at, after));
+    }
+
+    /// <summary>A member of the observer's own datacenter would feed it now.</summary>
+    public bool ProbeHome()
+    {
+        IEnumerable<string> urls = Shuffled(Members?.Members ?? []).Where(IsHome).SelectMany(member => member.PeerUrls);
+        using SourceConnection? found = First(urls, [], (address, at) => Subscribe(address, at, long.MaxValue));
+        return found is not null;
+    }
+
+    /// <summary>Ends what is being dialled, from any thread. Nothing is dialled afterwards.</summary>
+    public void Close()
+    {
+        lock (gate)
+        {
+            isClosed = true;
+            dialling.ToList().ForEach(PeerDial.HangUp);
+        }
+    }
+
+    private static T[] Shuffled<T>(IEnumerable<T> items)
+    {
+        T[] all = [.. items];
+        System.Security.Cryptography.RandomNumberGenerator.Shuffle<T>(all);
+        return all;
+    }
+
+    /// <summary>Each address of a name is tried by itself: a frozen member accepts a connection, too.</summary>
+    private static SourceConnection? First(
+        IEnumerable<string> urls,
+        List<string> problems,
+        Func<PeerAddress, IPEndPoint, SourceConnection> dial
+    )
+    {
+        foreach (PeerAddress address in urls.Select(PeerAddress.Parse))
+        {
+            foreach (IPEndPoint at in Shuffled(Try(address, address.Resolve) ?? []))
+            {
+                if (Try(address, () => dial(address, at)) is { } connection)
+                {
+                    return connection;
+                }
+            }
+        }
+
+        return null;
+
+        T? Try<T>(PeerAddress address, Func<T> step)
+            where T : class
+        {
+            try
+            {
+                return step();
+            }
+            catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException)
+            {
+                problems.Add($"{address}: {e.Message.TrimEnd('.')}.");
+                return null;
+            }
+        }
+    }
+
+    private bool IsHome(Member member) => member.Datacenter == options.Datacenter;
+
+    private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after) =>
+        Greet(address, at, connection =>
+        {
+            connection.Subscribe(
+                after,
+                Math.Max(4 * FeedCodec.HeartbeatInterval.Ticks, options.ElectionTimeout.Ticks) * 100
+            );
+            return connection;
+        });
+
+    private SourceConnection Greet(PeerAddress address, IPEndPoint at, Func<SourceConnection, SourceConnection> then)
+    {
+        Socket? socket = null;
+        ChannelWire? wire = null;
+        try
+        {
+            _ = PeerDial.Connect([$"http://{at}"], channels.ConnectLimit, made => Adopt(socket = made));
+            long deadline = now() + channels.HandshakeLimit;
+            wire = PeerTls.Dial(socket!, address, tls, deadline, now);
+            MemberId source = Accepted(ChannelHandshake.Ask(wire, Hello(), deadline, now));
+            wire.EndHandshake(channels.HandshakeLimit, channels.BulkSilenceLimit);
+            return then(new SourceConnection(wire, source, channels));
+        }
+        catch
+        {
+            wire?.Dispose();
+            socket?.Dispose();
+            throw;
+        }
+        finally
+        {
+            lock (gate)
+            {
+                _ = dialling.Remove(socket!);
+            }
+        }
+    }
+
+    private PeerHello Hello() =>
+        PeerHello.Untold(ChannelKind.Observer) with
+        {
+            TokenHash = InitialConfiguration.TokenHash(options.ClusterToken),
+            ClusterId = ClusterId,
+            From = self,
+            Name = options.Name,
+            Datacenter = options.Datacenter ?? "",
+        };
+
+    private MemberId Accepted(HelloResponse response)
+    {
+        PeerHello theirs = response.Self;
+        bool isOwn = theirs.ClusterId != 0 && (ClusterId == 0 || theirs.ClusterId == ClusterId);
+        if (isOwn && theirs.Current is not null)
+        {
+            Volatile.Write(ref clusterId, theirs.ClusterId);
+            Members = theirs.Current;
+        }
+
+        return response.Verdict == HelloVerdict.Accepted && isOwn && !theirs.From.IsNone ? theirs.From
+            : response.Reason == ChannelHandshake.UnknownChannel(ChannelKind.Observer)
+                ? throw new WireException("its version of Loom feeds no observers. Upgrade the members")
+            : throw new WireException(response.Reason);
+    }
+
+    private void Adopt(Socket socket)
+    {
+        lock (gate)
+        {
+            ObjectDisposedException.ThrowIf(isClosed, this);
+            _ = dialling.Add(socket);
+        }
+    }
+}
