@@ -5,7 +5,7 @@ using Loom.Raft.Snapshots;
 namespace Loom.Raft.Host;
 
 /// <summary>A member as its feed of observers sees it. Its captures do not take the places of backups.</summary>
-internal sealed class FeedMember(RaftHost host, RaftNodeOptions options) : IFeedMember
+internal sealed class FeedMember(ReplicaHost host, RaftNodeOptions options) : IFeedMember
 {
     private readonly StateCaptures captures = new(host, options);
 
@@ -14,6 +14,8 @@ internal sealed class FeedMember(RaftHost host, RaftNodeOptions options) : IFeed
     public Configuration Configuration => host.Board.Configuration;
 
     public string Token => host.Token;
+
+    public bool IsBusy => host.IsBusy;
 
     public ValueTask<long> ReadIndexAsync(bool mayUseLease, CancellationToken token) =>
         mayUseLease && host.TakeReadLease() is { } lease

@@ -88,7 +88,13 @@ internal sealed class ObserverHost : RaftHost
         return null;
     }
 
-    public override RaftNodeStatus Status() => Board.Status with { Problem = Problem, Snapshot = follower.Progress };
+    public override RaftNodeStatus Status() =>
+        Board.Status with
+        {
+            Problem = Problem,
+            Snapshot = follower.Progress,
+            ObserverDatacenter = Context.Options.Datacenter,
+        };
 
     public override Task DrainAsync() =>
         IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
@@ -121,6 +127,7 @@ internal sealed class ObserverHost : RaftHost
         else if (FormedAt != 0)
         {
             ReplicaClosing.Abandon(Context, Context.Inbox.TakeAll([]));
+            _ = Context.TryClose("collected state", () => core.Fed.Installing?.Dispose());
             _ = Context.TryClose("state machine", machine.Close);
         }
 

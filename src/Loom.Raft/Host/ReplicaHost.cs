@@ -70,6 +70,9 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     public ObserverFeed Feed { get; }
 
+    /// <inheritdoc cref="IFeedMember.IsBusy"/>
+    public bool IsBusy => running?.Load.IsHigh == true;
+
     IObserverGate IPeerEvents.Observers => Feed;
 
     public override string? Problem => start.Peers.Formation.Problem;

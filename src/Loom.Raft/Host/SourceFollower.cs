@@ -22,6 +22,7 @@ internal sealed class SourceFollower
     private readonly FeedReceiver receiver;
     private readonly Thread thread;
     private readonly LogThrottle problemLine = new();
+    private int failedInstalls;
     private volatile SourceConnection? current;
     private volatile string? problem = "no seed has responded yet";
 
@@ -98,6 +99,13 @@ internal sealed class SourceFollower
             }
 
             Report(problems);
+            if (connection is not null && failedInstalls > 0)
+            {
+                // Each try makes a member hold a capture and send it. This disk may be too small for good.
+                _ = Stopped.Wait(
+                    TimeSpan.FromTicks((new FetchLimits().ProblemPause / 100) << Math.Min(failedInstalls - 1, 5))
+                );
+            }
 
             // A source that has served for a while is replaced at once. Observers must not all dial in step.
             if (connection is null || context.Now() - began < RetryMilliseconds * 1_000_000L)
@@ -129,6 +137,7 @@ internal sealed class SourceFollower
         catch (Exception e)
             when (e is IOException or SocketException or ObjectDisposedException or InstallationException)
         {
+            failedInstalls = e is InstallationException ? failedInstalls + 1 : 0;
             return $"{name}: {e.Message.TrimEnd('.')}.";
         }
         finally

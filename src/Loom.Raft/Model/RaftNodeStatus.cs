@@ -25,6 +25,9 @@ public sealed record RaftNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public MemberId Source { get; init; }
 
+    /// <summary>On an observer: its datacenter, which no configuration holds. Elsewhere null.</summary>
+    internal string? ObserverDatacenter { get; init; }
+
     /// <summary>How many observers this member feeds.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Observers { get; init; }

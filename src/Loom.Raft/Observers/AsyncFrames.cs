@@ -75,6 +75,43 @@ internal sealed class AsyncFrames(Stream stream)
         }
     }
 
+    /// <summary>A long message, frame by frame. So a hundred observers do not each hold a copy of a large entry.</summary>
+    public async ValueTask SendAsync(FrameKind kind, IReadOnlyList<ReadOnlyMemory<byte>> parts, CancellationToken token)
+    {
+        await Turn.WaitAsync(token).ConfigureAwait(false);
+        try
+        {
+            FrameKind chunk = FrameKind.ChunkFirst;
+            _ = body.Reserve(Frame.HeaderSize);
+            body.UInt32((uint)parts.Sum(part => part.Length));
+            body.Byte((byte)kind);
+            foreach (ReadOnlyMemory<byte> part in parts)
+            {
+                for (ReadOnlyMemory<byte> rest = part; !rest.IsEmpty; )
+                {
+                    if (body.Length == Frame.HeaderSize + Frame.MaxBody)
+                    {
+                        await stream.WriteAsync(Framed(chunk), token).ConfigureAwait(false);
+                        body.Clear();
+                        _ = body.Reserve(Frame.HeaderSize);
+                        chunk = FrameKind.ChunkNext;
+                    }
+
+                    int size = Math.Min(rest.Length, Frame.HeaderSize + Frame.MaxBody - body.Length);
+                    body.Bytes(rest.Span[..size]);
+                    rest = rest[size..];
+                }
+            }
+
+            await stream.WriteAsync(Framed(chunk), token).ConfigureAwait(false);
+        }
+        finally
+        {
+            body.Clear();
+            _ = Turn.Release();
+        }
+    }
+
     private ReadOnlyMemory<byte> Framed(FrameKind kind)
     {
         if (body.Length - Frame.HeaderSize <= Frame.MaxBody)

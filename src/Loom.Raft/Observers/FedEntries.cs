@@ -28,6 +28,9 @@ internal sealed class FedEntries(ReplicaOptions options, ReplicaEffects effects)
     /// <summary>Any thread may look. The observer reads no further while it is high.</summary>
     public long WaitingBytes => Volatile.Read(ref waitingBytes);
 
+    /// <summary>The snapshot that the applier was given and has not reported, or null.</summary>
+    public IStateInstallation? Installing => installing?.Installation;
+
     long ILogTerms.BaseIndex => State.Index;
 
     long ILogTerms.TermAt(long index) => terms.TermAt(index);

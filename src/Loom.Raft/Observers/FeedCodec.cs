@@ -7,7 +7,7 @@ namespace Loom.Raft.Observers;
 /// <summary>
 /// Bodies of the frames of an observer's channel. Writes and snapshots travel in the frames that members use.
 /// <code>
-///  Subscribe     last entry that the observer has i64; 0: it has no state
+///  Subscribe     last entry that the observer has i64, 0 without a state │ its largest write i64
 ///  Feed          term i64 │ leader u64 │ applied i64 │ log time i64 │ hash u128 │ index before the first i64 │ entries
 ///  ReadRequest   round u64 │ may use a read lease u8
 ///  ReadResponse  round u64 │ read index i64; -1: refused
@@ -20,13 +20,36 @@ internal static class FeedCodec
 
     public static void Encode(WireWriter writer, FeedBatch batch)
     {
+        EncodeHead(writer, batch);
+        MessageCodec.EncodeEntries(writer, batch.Entries);
+    }
+
+    /// <summary>The bytes of the other encoding, without a copy of the bodies.</summary>
+    public static List<ReadOnlyMemory<byte>> PartsOf(FeedBatch batch)
+    {
+        // The writer only grows, so what it has given out keeps its bytes.
+        WireWriter heads = new();
+        EncodeHead(heads, batch);
+        heads.UInt32((uint)batch.Entries.Count);
+        List<ReadOnlyMemory<byte>> parts = [heads.Memory];
+        foreach (Entry entry in batch.Entries)
+        {
+            int start = heads.Length;
+            MessageCodec.EncodeHead(heads, entry);
+            parts.AddRange(heads.Memory[start..], entry.Body);
+        }
+
+        return parts;
+    }
+
+    private static void EncodeHead(WireWriter writer, FeedBatch batch)
+    {
         writer.Int64(batch.Source.Term);
         writer.UInt64(batch.Source.Leader.Value);
         writer.Int64(batch.Source.Applied);
         writer.Int64(batch.Source.LogTime);
         BinaryPrimitives.WriteUInt128LittleEndian(writer.Reserve(16), batch.Hash);
         writer.Int64(batch.Entries.Count == 0 ? 0 : batch.Entries[0].Index - 1);
-        MessageCodec.EncodeEntries(writer, batch.Entries);
     }
 
     /// <exception cref="WireException">Not a batch.</exception>

@@ -72,6 +72,19 @@ internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello ob
         Send();
     }
 
+    /// <summary>A member that was removed keeps its certificate, and must not go on as an observer (O5).</summary>
+    public async Task AdmitAgainAsync() =>
+        await GuardAsync(
+                Task.Run(() =>
+                {
+                    if (feed.RefusalOf(observer, wire.Certificate) is var (_, reason))
+                    {
+                        HangUp(reason);
+                    }
+                })
+            )
+            .ConfigureAwait(false);
+
     public void HangUp(string reason)
     {
         if (Interlocked.CompareExchange(ref endedBecause, reason, null) is null)
@@ -97,6 +110,18 @@ internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello ob
     {
         (FrameKind kind, ReadOnlyMemory<byte> body) = await frames.ReceiveAsync(0, Ended.Token).ConfigureAwait(false);
         long after = kind == FrameKind.Subscribe ? new WireReader(body.Span).Int64() : throw Unexpected(kind);
+        if (new WireReader(body.Span[sizeof(long)..]).Int64() > feed.Options.MaxProposalBytes)
+        {
+            // A write that no source takes would be sent again for ever, and would block its session.
+            string reason =
+                $"the observer accepts larger writes than this member. Set its MaxProposalBytes to {feed.Options.MaxProposalBytes}";
+            SnapshotRefusal refusal = new(RefusalReason.Failed, 0, reason);
+            await frames
+                .SendAsync(FrameKind.SnapshotRefusal, refusal, TransferCodec.Encode, Ended.Token)
+                .ConfigureAwait(false);
+            throw new WireException(reason);
+        }
+
         await feed.ConfirmAsync(Ended.Token).ConfigureAwait(false);
         bool needsState = after <= 0 || !feed.Tail.Continues(after);
         Volatile.Write(ref cursor, needsState ? NoCursor : after);
@@ -234,7 +259,9 @@ internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello ob
     }
 
     private ValueTask SendAsync(FeedBatch batch) =>
-        frames.SendAsync(FrameKind.Feed, batch, FeedCodec.Encode, Ended.Token);
+        batch.Bytes > Frame.MaxBody
+            ? frames.SendAsync(FrameKind.Feed, FeedCodec.PartsOf(batch), Ended.Token)
+            : frames.SendAsync(FrameKind.Feed, batch, FeedCodec.Encode, Ended.Token);
 
     /// <summary>The entries behind the state travel between its chunks, so a long transfer does not outlast the tail.</summary>
     private async Task SendStateAsync(long after)

@@ -13,6 +13,9 @@ internal interface IFeedMember
 
     string Token { get; }
 
+    /// <summary>Replication has work now, so snapshots give way.</summary>
+    bool IsBusy { get; }
+
     /// <summary>A linearizable barrier. Returns the read index once this member has applied it.</summary>
     ValueTask<long> ReadIndexAsync(bool mayUseLease, CancellationToken token);
 

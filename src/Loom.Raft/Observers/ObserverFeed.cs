@@ -17,6 +17,7 @@ internal sealed class ObserverFeed : IObserverGate, IThreadPoolWorkItem
 
     private readonly Lock gate = new();
     private volatile FeedLink[] links = [];
+    private Configuration? admittedBy;
     private bool isWatching;
     private bool isClosed;
     private int isQueued;
@@ -31,7 +32,7 @@ internal sealed class ObserverFeed : IObserverGate, IThreadPoolWorkItem
     {
         (Member, Options, Channels, Now, Log) = (member, options, channels, now, log);
         Captures = new SharedCaptures(Tail, member.CaptureAsync, member.ReleaseCapture, now);
-        Pace = new SnapshotPace(options.SnapshotBytesPerSecond, static () => false);
+        Pace = new SnapshotPace(options.SnapshotBytesPerSecond, () => member.IsBusy);
     }
 
     public IFeedMember Member { get; }
@@ -83,13 +84,12 @@ internal sealed class ObserverFeed : IObserverGate, IThreadPoolWorkItem
     {
         (RaftNodeStatus status, Configuration members) = (Member.Status, Member.Configuration);
         PeerHello untold = PeerHello.Untold(ChannelKind.Observer);
-        ulong token = InitialConfiguration.TokenHash(Member.Token);
         if (status.ClusterId == 0)
         {
             return new(HelloVerdict.Unavailable, "its cluster has not formed yet", untold);
         }
 
-        if (ObserverAdmission.Refusal(theirs, certificate, token, status.ClusterId, members) is var (verdict, reason))
+        if (RefusalOf(theirs, certificate) is var (verdict, reason))
         {
             return new(verdict, reason, untold);
         }
@@ -102,6 +102,16 @@ internal sealed class ObserverFeed : IObserverGate, IThreadPoolWorkItem
         PeerHello own = untold with { ClusterId = status.ClusterId, From = status.MemberId, Current = members };
         return new(obstacle is null ? HelloVerdict.Accepted : HelloVerdict.Unavailable, obstacle ?? "", own);
     }
+
+    /// <summary>Null: the caller may observe, by the members as they are now.</summary>
+    public (HelloVerdict Verdict, string Reason)? RefusalOf(PeerHello theirs, X509Certificate2? certificate) =>
+        ObserverAdmission.Refusal(
+            theirs,
+            certificate,
+            InitialConfiguration.TokenHash(Member.Token),
+            Member.Status.ClusterId,
+            Member.Configuration
+        );
 
     public void Serve(ChannelWire wire, PeerHello theirs)
     {
@@ -199,6 +209,12 @@ internal sealed class ObserverFeed : IObserverGate, IThreadPoolWorkItem
         catch (Exception e) when (e is RaftException or OperationCanceledException)
         {
             HangUpAll("this member cannot confirm that it is current");
+        }
+
+        if (Member.Configuration is var members && !ReferenceEquals(members, admittedBy))
+        {
+            admittedBy = members;
+            await Task.WhenAll(links.Select(link => link.AdmitAgainAsync())).ConfigureAwait(false);
         }
 
         Captures.Sweep();

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Loom.Raft.Proposals;
+using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Observers;
@@ -22,14 +23,22 @@ internal sealed class SourceConnection(ChannelWire wire, MemberId source, Channe
 
     /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
     /// <param name="after">0: the observer has no state.</param>
+    /// <param name="largestWrite">Bytes. A source that accepts less refuses.</param>
     /// <param name="silence">ns without a message after which the source counts as lost, from then on.</param>
-    public void Subscribe(long after, long silence)
+    public void Subscribe(long after, int largestWrite, long silence)
     {
-        connection.Begin().Int64(after);
+        WireWriter request = connection.Begin();
+        request.Int64(after);
+        request.Int64(largestWrite);
         connection.Send(FrameKind.Subscribe);
-        if (connection.Receive(Frame.MaxBody).Kind != FrameKind.Feed)
+        (FrameKind kind, ReadOnlyMemory<byte> body) = connection.Receive(Frame.MaxBody);
+        if (kind != FrameKind.Feed)
         {
-            throw new WireException("it does not begin with a heartbeat");
+            throw new WireException(
+                kind == FrameKind.SnapshotRefusal
+                    ? TransferCodec.DecodeRefusal(body.Span).Text
+                    : "it does not begin with a heartbeat"
+            );
         }
 
         wire.Socket.ReceiveTimeout = (int)(silence / 1_000_000);
@@ -37,9 +46,7 @@ internal sealed class SourceConnection(ChannelWire wire, MemberId source, Channe
 
     /// <summary>The body is valid until the next call.</summary>
     public (FrameKind Kind, ReadOnlyMemory<byte> Body) Receive() =>
-        connection.Receive(
-            Math.Max(2 * channels.MaxMessageBytes, Snapshots.SnapshotManifestCodec.MaxBytes) + Frame.MaxBody
-        );
+        connection.Receive(Math.Max(2 * channels.MaxMessageBytes, SnapshotManifestCodec.MaxBytes) + Frame.MaxBody);
 
     /// <summary>Never waits. Each message is sent at most once (P3).</summary>
     /// <param name="message">A <see cref="ForwardMessage"/> or a <see cref="ReadRound"/>.</param>

@@ -85,7 +85,7 @@ internal sealed class SourceDialler(
     }
 
     /// <summary>Each address of a name is tried by itself: a frozen member accepts a connection, too.</summary>
-    private static SourceConnection? First(
+    private SourceConnection? First(
         IEnumerable<string> urls,
         List<string> problems,
         Func<PeerAddress, IPEndPoint, SourceConnection> dial
@@ -93,7 +93,7 @@ internal sealed class SourceDialler(
     {
         foreach (PeerAddress address in urls.Select(PeerAddress.Parse))
         {
-            foreach (IPEndPoint at in Shuffled(Try(address, address.Resolve) ?? []))
+            foreach (IPEndPoint at in Shuffled(Try(address, () => Resolve(address)) ?? []))
             {
                 if (Try(address, () => dial(address, at)) is { } connection)
                 {
@@ -119,6 +119,26 @@ internal sealed class SourceDialler(
         }
     }
 
+    /// <summary>A resolver that hangs must not hold up the close, nor the next address.</summary>
+    private IPEndPoint[] Resolve(PeerAddress address)
+    {
+        if (IPAddress.TryParse(address.Host, out _))
+        {
+            return address.Resolve();
+        }
+
+        Task<IPAddress[]> asking = Dns.GetHostAddressesAsync(address.Host);
+        for (long until = now() + (2 * channels.HandshakeLimit); Task.WaitAny([asking], 50) < 0; )
+        {
+            if (Volatile.Read(ref isClosed) || now() > until)
+            {
+                throw new IOException("its name was not resolved in time");
+            }
+        }
+
+        return [.. asking.GetAwaiter().GetResult().Select(found => new IPEndPoint(found, address.Port))];
+    }
+
     private bool IsHome(Member member) => member.Datacenter == options.Datacenter;
 
     private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after) =>
@@ -126,6 +146,7 @@ internal sealed class SourceDialler(
         {
             connection.Subscribe(
                 after,
+                options.MaxProposalBytes,
                 Math.Max(4 * FeedCodec.HeartbeatInterval.Ticks, options.ElectionTimeout.Ticks) * 100
             );
             return connection;

@@ -51,12 +51,18 @@ internal static class MessageCodec
         writer.UInt32((uint)entries.Count);
         for (int i = 0; i < entries.Count; i++)
         {
-            Entry entry = entries[i];
-            writer.Int64(entry.Term);
-            writer.Byte((byte)entry.Kind);
-            writer.Int64(entry.ClusterTime);
-            writer.Blob(entry.Body.Span);
+            EncodeHead(writer, entries[i]);
+            writer.Bytes(entries[i].Body.Span);
         }
+    }
+
+    /// <summary>All of an entry that stands before its body.</summary>
+    public static void EncodeHead(WireWriter writer, in Entry entry)
+    {
+        writer.Int64(entry.Term);
+        writer.Byte((byte)entry.Kind);
+        writer.Int64(entry.ClusterTime);
+        writer.UInt32((uint)entry.Body.Length);
     }
 
     /// <summary>Decodes; the entries' bodies share one new array, which is never reused (L10).</summary>

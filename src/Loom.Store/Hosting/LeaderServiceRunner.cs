@@ -267,7 +267,10 @@ internal sealed class LeaderServiceRunner<
         {
             LoomStatus status = store.StatusNow();
             Raft.Member? self = status.Configuration.Find(status.Raft.MemberId);
-            return new Candidate(self?.Name ?? status.Raft.MemberId.ToString(), self?.Datacenter ?? "");
+            return new Candidate(
+                self?.Name ?? status.Raft.MemberId.ToString(),
+                self?.Datacenter ?? status.Raft.ObserverDatacenter ?? ""
+            );
         }
 
         public static bool IsFrom(ReadOnlyMemory<byte> said, string datacenter) =>

@@ -21,7 +21,12 @@ internal sealed class ObserverDirectory : IDisposable
     /// <exception cref="RaftException">CannotOpen: the folder cannot be made.</exception>
     public ObserverDirectory(string dataDirectory)
     {
-        string parent = dataDirectory == RaftOptionTable.DataDirectory.Default ? Path.GetTempPath() : dataDirectory;
+        // A named store has its name behind the default.
+        bool isDefault = $"{dataDirectory}-".StartsWith(
+            $"{RaftOptionTable.DataDirectory.Default}-",
+            StringComparison.Ordinal
+        );
+        string parent = isDefault ? Path.GetTempPath() : dataDirectory;
         Folder = Path.Combine(parent, $"{Prefix}{Guid.NewGuid():N}");
         held = DirectoryLock.Acquire(Folder);
         Try(() => Array.ForEach(Directory.GetDirectories(parent, Prefix + new string('?', 32)), DeleteIfAbandoned));

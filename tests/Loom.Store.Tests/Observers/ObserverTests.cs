@@ -123,8 +123,8 @@ internal sealed class ObserverTests
         await Wait.UntilAsync(() => observer.Status.Raft.NoQuorum);
 
         Assert.That(observer.Get(Utf8("before")), Is.Not.Null);
-        LoomException refusal = Assert.CatchAsync<LoomException>(async () =>
-            await observer.PutAsync(Utf8("lost"), Utf8(""))
+        LoomException refusal = (
+            await Assert.CatchAsync<LoomException>(async () => await observer.PutAsync(Utf8("lost"), Utf8("")))
         )!;
         Assert.That((refusal.Code, refusal.Outcome), Is.EqualTo((LoomErrorCode.NoQuorum, WriteOutcome.NotApplied)));
 
@@ -164,9 +164,11 @@ internal sealed class ObserverTests
     [TestCase("127.0.0.1:2380", "is no peer URL")]
     [TestCase("http://host", "is no peer URL")]
     [TestCase("https://host:2380", "PeerTls is null")]
-    public void AWrongSeedIsRefusedAtOnce(string seed, string message) =>
+    public async Task AWrongSeedIsRefusedAtOnce(string seed, string message) =>
         Assert.That(
-            Assert.CatchAsync<LoomException>(async () => await LoomStore.OpenAsync(new() { Seeds = [seed] }))!.Message,
+            (
+                await Assert.CatchAsync<LoomException>(async () => await LoomStore.OpenAsync(new() { Seeds = [seed] }))
+            )!.Message,
             Does.Contain(message)
         );
 }
