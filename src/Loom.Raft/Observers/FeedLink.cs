@@ -128,7 +128,9 @@ internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello ob
         await SendAsync(new FeedBatch([], 0, feed.View)).ConfigureAwait(false);
         isFed = true;
         Send();
-        _ = needsState ? GuardAsync(Task.Run(() => SendStateAsync(after))) : null;
+        _ = needsState
+            ? GuardAsync(Task.Run(() => FeedSnapshot.SendAsync(feed, frames, after, FeedFrom, Ended.Token)))
+            : null;
         while (true)
         {
             (kind, body) = await frames.ReceiveAsync(feed.Channels.MaxMessageBytes, Ended.Token).ConfigureAwait(false);
@@ -230,7 +232,7 @@ internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello ob
         } while (Interlocked.CompareExchange(ref sends, 0, seen) != seen);
     }
 
-    private ForwardMessage? TakeReceipts()
+    private ForwardReceipts? TakeReceipts()
     {
         lock (receipts)
         {
@@ -263,42 +265,10 @@ internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello ob
             ? frames.SendAsync(FrameKind.Feed, FeedCodec.PartsOf(batch), Ended.Token)
             : frames.SendAsync(FrameKind.Feed, batch, FeedCodec.Encode, Ended.Token);
 
-    /// <summary>The entries behind the state travel between its chunks, so a long transfer does not outlast the tail.</summary>
-    private async Task SendStateAsync(long after)
+    private void FeedFrom(long index)
     {
-        CancellationToken token = Ended.Token;
-        SharedCapture shared = await feed.Captures.JoinAsync(after, token).ConfigureAwait(false);
-        try
-        {
-            SnapshotOffer offer = await shared.OfferAsync(token).ConfigureAwait(false);
-            await frames.SendAsync(FrameKind.SnapshotOffer, offer, TransferCodec.Encode, token).ConfigureAwait(false);
-            Volatile.Write(ref cursor, shared.Index);
-            Send();
-            TransferPosition at = TransferPosition.Start;
-            while (await shared.ReadAsync(at, token).ConfigureAwait(false) is { } chunk)
-            {
-                at = at.After(chunk);
-                await frames
-                    .SendAsync(FrameKind.SnapshotChunk, (at.Chunks, chunk), Encode, token)
-                    .ConfigureAwait(false);
-                await Task.Delay(TimeSpan.FromTicks(feed.Pace.Spend(feed.Now(), chunk.Bytes.Length) / 100), token)
-                    .ConfigureAwait(false);
-                if (feed.Now() - shared.Since > new SourceLimits().Age)
-                {
-                    throw new IOException("its snapshot has been held for as long as one may be");
-                }
-            }
-
-            SnapshotEnd end = new(at.Chunks, at.Bytes, at.Hash);
-            await frames.SendAsync(FrameKind.SnapshotEnd, end, TransferCodec.Encode, token).ConfigureAwait(false);
-        }
-        finally
-        {
-            feed.Captures.Leave(shared);
-        }
-
-        static void Encode(WireWriter writer, (long Number, StateChunk Chunk) one) =>
-            TransferCodec.Encode(writer, one.Number, one.Chunk);
+        Volatile.Write(ref cursor, index);
+        Send();
     }
 
     private static WireException Unexpected(FrameKind kind) => new($"an unexpected frame of kind {(byte)kind}");

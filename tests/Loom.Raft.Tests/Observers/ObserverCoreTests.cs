@@ -77,7 +77,7 @@ internal sealed class ObserverCoreTests
     public void AnObserverWhoseStateDiffersFailsAndAcknowledgesNothing()
     {
         Pair pair = Pair.WithSession();
-        pair.Own.WrongFrom = 0;
+        pair.Own.WrongFrom = 7;
         pair.Write(7);
 
         pair.Step(pair.Commit(term: 1, pair.Sent[0]));
