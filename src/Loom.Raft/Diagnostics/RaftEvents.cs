@@ -63,4 +63,6 @@ internal static class RaftEvents
     public static readonly EventId SourceFound = new(2056, nameof(SourceFound));
     public static readonly EventId SourceLost = new(2057, nameof(SourceLost));
     public static readonly EventId ObserverFailed = new(2058, nameof(ObserverFailed));
+    public static readonly EventId FeatureLevelHeld = new(2059, nameof(FeatureLevelHeld));
+    public static readonly EventId ObserverCapture = new(2060, nameof(ObserverCapture));
 }

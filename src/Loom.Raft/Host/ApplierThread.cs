@@ -1,5 +1,4 @@
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Observers;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;

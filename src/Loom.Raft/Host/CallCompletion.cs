@@ -60,6 +60,11 @@ internal static class CallCompletion
 
     private static void Complete(ReadCompletion completion)
     {
+        if (completion.Request.Caller is Action<long> observer)
+        {
+            observer(completion.Succeeded ? completion.Index : -1);
+            return;
+        }
         Call<long> call = (Call<long>)completion.Request.Caller!;
         if (completion.Succeeded)
         {

@@ -39,6 +39,7 @@ internal sealed class MembershipTasks(
     private readonly List<PeerView> views = [];
     private readonly LeaderPlacementTask placement = new(context, running, autopilot.Members);
     private readonly FirstSettings first = new(context.Options, rpc);
+    private readonly ObserverLevel observers = new(rpc, context.Log);
     private ConfigurationAt adopted;
     private bool adoptedIsCommitted;
     private long targetsVersion;
@@ -203,7 +204,10 @@ internal sealed class MembershipTasks(
             improvedVersion = version;
             first.Forget();
         }
-        else if (first.AddTo(better, adopted.Configuration, directory.Identity.Id) is { } next)
+        else if (
+            observers.Limit(better, adopted.Configuration, at) is { } allowed
+            && first.AddTo(allowed, adopted.Configuration, directory.Identity.Id) is { } next
+        )
         {
             context.Inbox.Post(new ConfigurationRequested(adopted, next));
         }

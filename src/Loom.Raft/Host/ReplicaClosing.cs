@@ -1,5 +1,4 @@
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Observers;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
 using Microsoft.Extensions.Logging;
@@ -17,7 +16,7 @@ namespace Loom.Raft.Host;
 internal sealed class ReplicaClosing(
     HostContext context,
     RunningReplica running,
-    ObserverFeed feed,
+    FeedThread feed,
     Func<TimeSpan> remaining
 )
 {
@@ -30,7 +29,7 @@ internal sealed class ReplicaClosing(
         bool free = running.Applier.Stop(remaining()) && running.Snapshots.Stop(remaining());
         List<ReplicaEvent> left = context.Inbox.TakeAll([]);
         Abandon(context, left);
-        free = free && feed.AwaitCaptures(remaining());
+        free = free && feed.Join(remaining());
         if (!written || !free)
         {
             log.LogError(

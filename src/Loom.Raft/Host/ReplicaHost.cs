@@ -41,13 +41,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     public ReplicaHost(HostSettings settings, IReplicatedStateMachine machine)
         : base(settings)
     {
-        Feed = new(
-            new FeedMember(this, settings.Options),
-            settings.Options,
-            settings.Channels,
-            settings.Now,
-            Context.PeerLog
-        );
+        Feed = new ObserverFeed(this, Context);
         closeLimit = settings.CloseLimit;
         loop = Context.NewThread("loom loop", Run);
         try
@@ -62,6 +56,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         peerRpc = new PeerRpc(() => start.Peers.Transport);
         Rpc = new MemberRpc(handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
         FirstSettings.Serve(Context.Options, Rpc);
+        ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);
     }
 
     public override StatusBoard Board => start.Board;
@@ -126,7 +121,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     public override RaftNodeStatus Status() =>
         start.Peers.Complete(Board.Status, Board.Configuration, running?.Snapshots.Progress) with
         {
-            Observers = Feed.Count,
+            Observers = Feed.Thread.Observers,
         };
 
     void IPeerEvents.Received(Message message, int bytes) => Context.Inbox.AddWaiting(new PeerMessage(message), bytes);
@@ -160,7 +155,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
     public override Task DrainAsync()
     {
         closeBy = Now + closeLimit;
-        Feed.Close();
+        Feed.Thread.Close();
         return IsFormed && !Board.HasFailed ? Draining.RunAsync(Context, Board, Calls) : Task.CompletedTask;
     }
 
@@ -171,7 +166,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         {
             closeBy = Now + closeLimit;
         }
-        Feed.Close();
+        Feed.Thread.Close();
         if (IsFormed)
         {
             Post(Closing.Instance);
@@ -264,7 +259,7 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         Context.Metrics.Dispose();
         if (running is { } replica)
         {
-            new ReplicaClosing(Context, replica, Feed, Remaining).Run();
+            new ReplicaClosing(Context, replica, Feed.Thread, Remaining).Run();
         }
         start.Dispose();
     }

@@ -110,12 +110,7 @@ internal sealed class SourceFollower
             // A source that has served for a while is replaced at once. Observers must not all dial in step.
             if (connection is null || context.Now() - began < RetryMilliseconds * 1_000_000L)
             {
-                _ = Stopped.Wait(
-                    System.Security.Cryptography.RandomNumberGenerator.GetInt32(
-                        RetryMilliseconds / 2,
-                        RetryMilliseconds
-                    )
-                );
+                _ = Stopped.Wait(RetryMilliseconds - (int)Dialler.Draw(RetryMilliseconds / 2));
             }
         }
     }

@@ -1,275 +1,172 @@
-using Loom.Raft.Consensus;
-using Loom.Raft.Diagnostics;
-using Loom.Raft.Proposals;
-using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Observers;
 
 /// <summary>
-/// A source's connection to one observer. The source keeps a cursor for it and nothing else. Whatever goes wrong here,
-/// and every bound that is reached, ends this connection only (O6).
+/// A source's connection to one observer. The source keeps a cursor for it and little else. Each fault and each bound
+/// that is reached throws, and that ends this connection only (O6).
 /// </summary>
-internal sealed class FeedLink(ObserverFeed feed, ChannelWire wire, PeerHello observer)
+internal sealed class FeedLink(FeedSource source, PolledConnection connection, PeerHello observer) : IDisposable
 {
-    private const long BatchBytes = 256 << 10;
-    private const int MostReads = 64;
-    private const int MostReceipts = 8192;
+    /// <summary>Of one turn. An observer that sends without a pause must not keep the others waiting.</summary>
+    private const int MostFrames = 16;
 
-    // The entries wait for the snapshot's index.
+    // No entry is sent: the observer waits for its snapshot, or is not fed yet.
     private const long NoCursor = long.MaxValue;
 
-    private readonly AsyncFrames frames = new(wire.OpenAsyncStream());
-    private readonly List<ProposalResponse> receipts = [];
+    private readonly FeedRequests requests = new(source, observer.From);
     private long cursor = NoCursor;
-    private long heardAt = feed.Now();
-    private volatile bool isFed;
-    private volatile bool isHeartbeatDue;
-    private int sends;
-    private int reads;
-    private string? endedBecause;
+    private long heardAt = source.Now();
+    private FeedSnapshot? snapshot;
+    private Stage stage;
+    private bool isHeartbeatDue;
 
-    // Never disposed of: it has no timer, and late callers must find it.
-    private CancellationTokenSource Ended { get; } = new();
-
-    /// <summary>Ends when the connection has ended. Never throws.</summary>
-    public async Task RunAsync()
+    private enum Stage
     {
-        await GuardAsync(ReceiveAllAsync()).ConfigureAwait(false);
-        wire.Dispose();
-        feed.Log.LogDebug(
-            RaftEvents.ObserverLeft,
-            "The observer {Name} is fed no more: {Reason}",
-            observer.Name,
-            endedBecause
-        );
+        Greeted,
+        Confirming,
+        Fed,
+        Refused,
+        Ended,
     }
 
-    /// <summary>Any thread. Sends what is new, unless an earlier call still does.</summary>
-    public void Send()
+    public PeerHello Observer => observer;
+
+    public PolledConnection Connection => connection;
+
+    /// <summary>The source reads from the socket now.</summary>
+    public bool Receives => !requests.IsRelaying;
+
+    /// <summary>When this link has work without news from its socket or the member, in ns.</summary>
+    public long DueAt(long nextRound) =>
+        (Receives && connection.IsReadable) || (connection.IsIdle && IsUrgent) ? long.MinValue
+        : !connection.IsIdle ? long.MaxValue
+        : Math.Min(snapshot?.DueAt ?? long.MaxValue, IsBehind ? nextRound : long.MaxValue);
+
+    private bool IsBehind => cursor < source.Tail.LastIndex;
+
+    private bool IsUrgent => isHeartbeatDue || requests.HasResponses || (IsBehind && cursor < requests.Awaited);
+
+    public void Receive(long now)
     {
-        if (isFed && Interlocked.Increment(ref sends) == 1)
+        for (int frames = 0; frames < MostFrames && Receives && connection.IsReadable; frames++)
         {
-            _ = GuardAsync(SendAllAsync());
+            if (connection.Receive(source.Channels.MaxMessageBytes) is not var (kind, body))
+            {
+                continue;
+            }
+
+            heardAt = now;
+            if (stage == Stage.Fed)
+            {
+                requests.Take(kind, body.Span);
+            }
+            else
+            {
+                Subscribe(kind, body.Span);
+            }
         }
+    }
+
+    /// <param name="now">In ns.</param>
+    /// <param name="isRound">New entries go to all observers, also to those that do not wait for them.</param>
+    public void Send(long now, bool isRound)
+    {
+        if (connection.IsIdle && stage == Stage.Fed)
+        {
+            if (IsUrgent || (isRound && IsBehind))
+            {
+                requests.SendResponses(connection);
+                SendEntries();
+            }
+
+            SendSnapshot(now);
+        }
+
+        connection.Flush(source.Scratch);
     }
 
     /// <summary>Once in each heartbeat interval.</summary>
-    public void Tick()
+    public void Tick(long now)
     {
-        if (feed.Now() - Volatile.Read(ref heardAt) > feed.Channels.BulkSilenceLimit)
+        snapshot?.CheckAge(now);
+        isHeartbeatDue = stage == Stage.Fed;
+        if (now - heardAt > source.Channels.BulkSilenceLimit || !source.Tail.Continues(cursor))
         {
-            HangUp("it is silent");
-        }
-        else if (!feed.Tail.Continues(Volatile.Read(ref cursor)))
-        {
-            HangUp("it reads too slowly");
-        }
-
-        isHeartbeatDue = true;
-        Send();
-    }
-
-    /// <summary>A member that was removed keeps its certificate, and must not go on as an observer (O5).</summary>
-    public async Task AdmitAgainAsync() =>
-        await GuardAsync(
-                Task.Run(() =>
-                {
-                    if (feed.RefusalOf(observer, wire.Certificate) is var (_, reason))
-                    {
-                        HangUp(reason);
-                    }
-                })
-            )
-            .ConfigureAwait(false);
-
-    public void HangUp(string reason)
-    {
-        if (Interlocked.CompareExchange(ref endedBecause, reason, null) is null)
-        {
-            _ = Ended.CancelAsync();
-            PeerDial.HangUp(wire.Socket);
+            throw new IOException(source.Tail.Continues(cursor) ? "it is silent" : "it reads too slowly");
         }
     }
 
-    private async Task GuardAsync(Task work)
+    public void Dispose()
     {
-        try
-        {
-            await work.ConfigureAwait(false);
-        }
-        catch (Exception e)
-        {
-            HangUp(e.Message);
-        }
+        stage = Stage.Ended;
+        snapshot?.Dispose();
+        connection.Dispose();
     }
 
-    private async Task ReceiveAllAsync()
+    private void Subscribe(FrameKind kind, ReadOnlySpan<byte> body)
     {
-        (FrameKind kind, ReadOnlyMemory<byte> body) = await frames.ReceiveAsync(0, Ended.Token).ConfigureAwait(false);
-        long after = kind == FrameKind.Subscribe ? new WireReader(body.Span).Int64() : throw Unexpected(kind);
-        if (new WireReader(body.Span[sizeof(long)..]).Int64() > feed.Options.MaxProposalBytes)
+        if (stage != Stage.Greeted || kind != FrameKind.Subscribe)
+        {
+            throw new WireException($"an unexpected frame of kind {(byte)kind}");
+        }
+
+        WireReader reader = new(body);
+        (long after, long largestWrite) = (reader.Int64(), reader.Int64());
+        if (largestWrite > source.Options.MaxProposalBytes)
         {
             // A write that no source takes would be sent again for ever, and would block its session.
-            string reason =
-                $"the observer accepts larger writes than this member. Set its MaxProposalBytes to {feed.Options.MaxProposalBytes}";
-            SnapshotRefusal refusal = new(RefusalReason.Failed, 0, reason);
-            await frames
-                .SendAsync(FrameKind.SnapshotRefusal, refusal, TransferCodec.Encode, Ended.Token)
-                .ConfigureAwait(false);
-            throw new WireException(reason);
+            SnapshotRefusal refusal = new(
+                RefusalReason.Failed,
+                0,
+                $"the observer accepts larger writes than this member. Set its MaxProposalBytes to {source.Options.MaxProposalBytes}"
+            );
+            connection.Send(FrameKind.SnapshotRefusal, source.Encode(refusal, TransferCodec.Encode));
+            stage = Stage.Refused;
+            return;
         }
 
-        await feed.ConfirmAsync(Ended.Token).ConfigureAwait(false);
-        bool needsState = after <= 0 || !feed.Tail.Continues(after);
-        Volatile.Write(ref cursor, needsState ? NoCursor : after);
-        await SendAsync(new FeedBatch([], 0, feed.View)).ConfigureAwait(false);
-        isFed = true;
-        Send();
-        _ = needsState
-            ? GuardAsync(Task.Run(() => FeedSnapshot.SendAsync(feed, frames, after, FeedFrom, Ended.Token)))
-            : null;
-        while (true)
-        {
-            (kind, body) = await frames.ReceiveAsync(feed.Channels.MaxMessageBytes, Ended.Token).ConfigureAwait(false);
-            Volatile.Write(ref heardAt, feed.Now());
-            await TakeAsync(kind, body).ConfigureAwait(false);
-        }
+        stage = Stage.Confirming;
+        source.Confirm(this, () => Begin(after));
     }
 
-    private Task TakeAsync(FrameKind kind, ReadOnlyMemory<byte> body)
+    /// <summary>The first message is a heartbeat. It tells the observer that this source is current (O1).</summary>
+    private void Begin(long after)
     {
-        switch (kind)
+        if (stage == Stage.Confirming)
         {
-            case FrameKind.Forward when ForwardCodec.Decode(body.Span) is ForwardProposals proposals:
-                return RelayAsync(proposals.Items, body.Length);
-            case FrameKind.ReadRequest when Interlocked.Increment(ref reads) <= MostReads:
-                _ = GuardAsync(ReadAsync(FeedCodec.DecodeRound(body.Span)));
-                return Task.CompletedTask;
-            case FrameKind.Ping:
-                return Task.CompletedTask;
-            default:
-                throw Unexpected(kind);
+            stage = Stage.Fed;
+            connection.Send(FrameKind.Feed, source.BatchAfter(NoCursor).Parts);
+            (cursor, snapshot) =
+                after > 0 && source.Tail.Continues(after)
+                    ? (after, null)
+                    : (NoCursor, new FeedSnapshot(source, connection, after));
         }
     }
 
-    /// <summary>One message of an observer at a time waits in the member's inbox.</summary>
-    private Task RelayAsync(IReadOnlyList<ProposalItem> items, int bytes)
+    private void SendEntries()
     {
-        if (
-            items.Count > MostReceipts
-            || items.Any(item => item.Body.Length > feed.Options.MaxProposalBytes + Envelope.HeaderBytes)
-        )
+        if (IsBehind || isHeartbeatDue)
         {
-            throw new WireException("more writes in one message, or a larger one, than this member accepts");
+            (cursor, IReadOnlyList<ReadOnlyMemory<byte>> parts) = source.BatchAfter(cursor);
+            connection.Send(FrameKind.Feed, parts);
+            isHeartbeatDue = false;
         }
-
-        TaskCompletionSource taken = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        RelayRequested request = new(items, AddReceipt, taken.SetResult);
-        if (!feed.Member.TryRelay(request, bytes))
-        {
-            request.Refuse(ProposalRefusal.Overloaded);
-            return Task.CompletedTask;
-        }
-
-        return taken.Task.WaitAsync(Ended.Token);
     }
 
-    /// <summary>On the member's loop, which sends nothing to an observer itself.</summary>
-    private void AddReceipt(ProposalResponse receipt)
+    private void SendSnapshot(long now)
     {
-        lock (receipts)
+        bool isComplete = snapshot?.Advance(now) == true;
+        if (cursor == NoCursor && snapshot?.Index is { } index)
         {
-            // One that is dropped is silence: the observer sends the write again.
-            if (receipts.Count < MostReceipts)
-            {
-                receipts.Add(receipt);
-            }
-
-            if (receipts.Count == 1)
-            {
-                _ = ThreadPool.UnsafeQueueUserWorkItem(static link => link.Send(), this, preferLocal: false);
-            }
-        }
-    }
-
-    private async Task ReadAsync(ReadRound round)
-    {
-        long index = -1;
-        try
-        {
-            index = await feed.Member.ReadIndexAsync(round.MayUseLease, Ended.Token).ConfigureAwait(false);
-        }
-        catch (RaftException)
-        {
-            // The observer asks again.
+            cursor = index;
         }
 
-        ReadResponse response = new(round.Context, index);
-        await frames.SendAsync(FrameKind.ReadResponse, response, FeedCodec.Encode, Ended.Token).ConfigureAwait(false);
-        _ = Interlocked.Decrement(ref reads);
-    }
-
-    private async Task SendAllAsync()
-    {
-        int seen;
-        do
+        if (isComplete)
         {
-            seen = Volatile.Read(ref sends);
-            if (TakeReceipts() is { } message)
-            {
-                await frames
-                    .SendAsync(FrameKind.Forward, message, ForwardCodec.Encode, Ended.Token)
-                    .ConfigureAwait(false);
-            }
-
-            while (NextBatch() is { } batch)
-            {
-                await SendAsync(batch).ConfigureAwait(false);
-            }
-        } while (Interlocked.CompareExchange(ref sends, 0, seen) != seen);
-    }
-
-    private ForwardReceipts? TakeReceipts()
-    {
-        lock (receipts)
-        {
-            ForwardReceipts? message = receipts.Count == 0 ? null : new(MemberId.None, observer.From, [.. receipts]);
-            receipts.Clear();
-            return message;
+            snapshot!.Dispose();
+            snapshot = null;
         }
     }
-
-    private FeedBatch? NextBatch()
-    {
-        long after = Volatile.Read(ref cursor);
-        if (after >= feed.Tail.LastIndex && !isHeartbeatDue)
-        {
-            return null;
-        }
-
-        isHeartbeatDue = false;
-        FeedBatch batch = feed.Tail.After(after, BatchBytes, feed.View) ?? throw new IOException("it reads too slowly");
-        if (batch.Entries.Count > 0)
-        {
-            Volatile.Write(ref cursor, batch.Entries[^1].Index);
-        }
-
-        return batch;
-    }
-
-    private ValueTask SendAsync(FeedBatch batch) =>
-        batch.Bytes > Frame.MaxBody
-            ? frames.SendAsync(FrameKind.Feed, FeedCodec.PartsOf(batch), Ended.Token)
-            : frames.SendAsync(FrameKind.Feed, batch, FeedCodec.Encode, Ended.Token);
-
-    private void FeedFrom(long index)
-    {
-        Volatile.Write(ref cursor, index);
-        Send();
-    }
-
-    private static WireException Unexpected(FrameKind kind) => new($"an unexpected frame of kind {(byte)kind}");
 }

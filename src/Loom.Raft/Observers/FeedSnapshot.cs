@@ -7,47 +7,77 @@ namespace Loom.Raft.Observers;
 /// Sends an observer the source's state. The entries behind that state travel between its chunks, so a long transfer
 /// does not outlast the tail.
 /// </summary>
-internal static class FeedSnapshot
+/// <param name="source">Has the captures and the pace.</param>
+/// <param name="connection">To the observer.</param>
+/// <param name="after">The last entry that the observer has.</param>
+internal sealed class FeedSnapshot(FeedSource source, PolledConnection connection, long after) : IDisposable
 {
-    /// <summary>Tells <paramref name="offered"/> the index of the state, when the entries behind it may follow.</summary>
-    public static async Task SendAsync(
-        ObserverFeed feed,
-        AsyncFrames frames,
-        long after,
-        Action<long> offered,
-        CancellationToken token
-    )
+    private static readonly SourceLimits Limits = new();
+
+    private readonly long askedAt = source.Now();
+    private SharedCapture? shared;
+    private TransferPosition at = TransferPosition.Start;
+
+    /// <summary>Of the state, once it is offered. The entries behind it may follow from then on.</summary>
+    public long? Index => shared?.Index;
+
+    /// <summary>When the next chunk may go, in ns.</summary>
+    public long DueAt { get; private set; } = long.MaxValue;
+
+    /// <summary>Queues the next message, if one is due. True: that was the last one.</summary>
+    public bool Advance(long now)
     {
-        SharedCapture shared = await feed.Captures.JoinAsync(after, token).ConfigureAwait(false);
-        try
+        if (shared is null)
         {
-            SnapshotOffer offer = await shared.OfferAsync(token).ConfigureAwait(false);
-            await frames.SendAsync(FrameKind.SnapshotOffer, offer, TransferCodec.Encode, token).ConfigureAwait(false);
-            offered(shared.Index);
-            TransferPosition at = TransferPosition.Start;
-            while (await shared.ReadAsync(at, token).ConfigureAwait(false) is { } chunk)
-            {
-                at = at.After(chunk);
-                await frames
-                    .SendAsync(FrameKind.SnapshotChunk, (at.Chunks, chunk), Encode, token)
-                    .ConfigureAwait(false);
-                await Task.Delay(TimeSpan.FromTicks(feed.Pace.Spend(feed.Now(), chunk.Bytes.Length) / 100), token)
-                    .ConfigureAwait(false);
-                if (feed.Now() - shared.Since > new SourceLimits().Age)
-                {
-                    throw new IOException("its snapshot has been held for as long as one may be");
-                }
-            }
+            Offer(now);
+            return false;
+        }
 
+        if (now < DueAt)
+        {
+            return false;
+        }
+
+        if (shared.Read(at) is not var (chunk, next))
+        {
             SnapshotEnd end = new(at.Chunks, at.Bytes, at.Hash);
-            await frames.SendAsync(FrameKind.SnapshotEnd, end, TransferCodec.Encode, token).ConfigureAwait(false);
-        }
-        finally
-        {
-            feed.Captures.Leave(shared);
+            connection.Send(FrameKind.SnapshotEnd, source.Encode(end, TransferCodec.Encode));
+            return true;
         }
 
-        static void Encode(WireWriter writer, (long Number, StateChunk Chunk) one) =>
-            TransferCodec.Encode(writer, one.Number, one.Chunk);
+        (at, DueAt) = (next, now + source.Pace.Spend(now, chunk.Bytes.Length));
+        ReadOnlyMemory<byte> head = source.Encode((at.Chunks, chunk.Cursor), static (writer, one) =>
+            TransferCodec.Encode(writer, one.Chunks, new StateChunk(one.Cursor, default))
+        );
+        connection.Send(FrameKind.SnapshotChunk, head, chunk.Bytes);
+        return false;
+    }
+
+    /// <exception cref="IOException">The transfer has taken too long.</exception>
+    public void CheckAge(long now)
+    {
+        if (shared is null ? now - askedAt > Limits.CaptureTime : now - shared.Since > Limits.Age)
+        {
+            throw new IOException(shared is null ? "this member gives no state now" : "its snapshot takes too long");
+        }
+    }
+
+    public void Dispose()
+    {
+        if (shared is not null)
+        {
+            source.Captures.Leave(shared);
+            shared = null;
+        }
+    }
+
+    private void Offer(long now)
+    {
+        shared = source.Captures.Join(after);
+        if (shared is not null)
+        {
+            connection.Send(FrameKind.SnapshotOffer, source.Encode(shared.Offer(), TransferCodec.Encode));
+            DueAt = now;
+        }
     }
 }

@@ -1,9 +1,13 @@
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
+using Loom.Raft.Transport;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>What the feed of observers needs of its member. All of it is safe from any thread.</summary>
+/// <summary>
+/// What the feed of observers needs of its member. No call waits. Each callback comes later, on the feed's thread, and
+/// at most once. A member that hangs or has stopped does not call back.
+/// </summary>
 internal interface IFeedMember
 {
     /// <summary>Without what the connections know, so it costs nothing.</summary>
@@ -11,19 +15,17 @@ internal interface IFeedMember
 
     Configuration Configuration { get; }
 
-    string Token { get; }
-
     /// <summary>Replication has work now, so snapshots give way.</summary>
     bool IsBusy { get; }
 
-    /// <summary>A linearizable barrier. Returns the read index once this member has applied it.</summary>
-    ValueTask<long> ReadIndexAsync(bool mayUseLease, CancellationToken token);
+    /// <summary>Why this caller may not observe, by the members as they are now. Null: it may.</summary>
+    string? RefusalOf(PeerHello observer, PolledConnection connection);
 
-    /// <summary>False: the member's inbox is full, or closed.</summary>
-    bool TryRelay(RelayRequested request, long bytes);
+    /// <summary>A linearizable barrier. It reports the read index once this member has applied it, or -1.</summary>
+    void ReadIndex(bool mayUseLease, Action<long> done);
 
-    /// <summary>The caller owes a <see cref="ReleaseCapture"/>.</summary>
-    Task<CapturedSnapshot> CaptureAsync(CancellationToken token);
+    void Relay(RelayRequested request, long bytes);
 
-    void ReleaseCapture();
+    /// <summary>Reports null if the member gives no state now.</summary>
+    void Capture(Action<CapturedSnapshot?> done);
 }

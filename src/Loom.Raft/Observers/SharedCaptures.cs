@@ -1,115 +1,76 @@
+using Loom.Raft.Diagnostics;
 using Loom.Raft.Snapshots;
+using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Observers;
 
-/// <summary>
-/// The captures of a source, each shared by all observers that start at about the same time (O6). Safe from any thread.
-/// </summary>
-/// <param name="tail">A capture takes new readers only while the entries behind it are here.</param>
-/// <param name="capture">Captures the state. It refuses a third one while two are held.</param>
-/// <param name="release">Gives the place of a capture back.</param>
+/// <summary>The captures of a source, each shared by all observers that start at about the same time (O6).</summary>
+/// <param name="tail">A capture takes new readers only while the entries behind it are there.</param>
+/// <param name="member">Captures the state.</param>
 /// <param name="now">The clock, in ns.</param>
-internal sealed class SharedCaptures(
-    FeedTail tail,
-    Func<CancellationToken, Task<CapturedSnapshot>> capture,
-    Action release,
-    Func<long> now
-)
+/// <param name="log">Gets a line for each capture.</param>
+internal sealed class SharedCaptures(FeedTail tail, IFeedMember member, Func<long> now, ILogger log)
 {
     // A capture keeps history that compaction would free.
+    private const int Most = 2;
     private const long JoinTime = 30_000_000_000;
     private const long IdleTime = 5_000_000_000;
+    private const long RetryPause = 250_000_000;
 
-    private readonly Lock gate = new();
     private readonly List<SharedCapture> held = [];
-    private Task? capturing;
-    private bool isClosed;
+    private bool isCapturing;
+    private long nextAt = long.MinValue;
 
-    /// <summary>How many captures this source has made.</summary>
-    public long Count { get; private set; }
+    public bool IsEmpty => held.Count == 0 && !isCapturing;
 
-    public bool IsEmpty
+    /// <summary>A capture behind the index; the caller owes a <see cref="Leave"/>. Null: none yet, so it asks again.</summary>
+    public SharedCapture? Join(long after)
     {
-        get
+        if (held.FindLast(one => one.Index > after && TakesReaders(one)) is { } found)
         {
-            lock (gate)
-            {
-                return held.Count == 0 && capturing?.IsCompleted != false;
-            }
+            found.Readers++;
+            return found;
         }
+
+        Sweep();
+        if (!isCapturing && held.Count < Most && now() >= nextAt)
+        {
+            (isCapturing, nextAt) = (true, now() + RetryPause);
+            member.Capture(Add);
+        }
+
+        return null;
     }
 
-    /// <summary>A capture behind the index. The caller owes a <see cref="Leave"/>.</summary>
-    /// <exception cref="RaftException">The member gives no state now.</exception>
-    public async Task<SharedCapture> JoinAsync(long after, CancellationToken token)
-    {
-        while (true)
-        {
-            Task next;
-            lock (gate)
-            {
-                ObjectDisposedException.ThrowIf(isClosed, this);
-                if (held.FindLast(one => one.Index > after && TakesReaders(one)) is { } found)
-                {
-                    found.Readers++;
-                    return found;
-                }
-
-                next = capturing = capturing is { IsCompleted: false } ? capturing : Task.Run(AddAsync, token);
-            }
-
-            await next.WaitAsync(token).ConfigureAwait(false);
-        }
-    }
-
-    public void Leave(SharedCapture shared)
-    {
-        lock (gate)
-        {
-            shared.Readers--;
-            shared.UsedAt = now();
-        }
-    }
+    public void Leave(SharedCapture shared) => (shared.Readers, shared.UsedAt) = (shared.Readers - 1, now());
 
     /// <summary>Frees the captures that have no reader and will get none.</summary>
     /// <param name="closes">No capture takes a reader any more.</param>
     public void Sweep(bool closes = false)
     {
-        SharedCapture[] over;
-        lock (gate)
+        while (
+            held.Find(one => one.Readers == 0 && (closes || !TakesReaders(one) || now() - one.UsedAt > IdleTime))
+                is { } over
+        )
         {
-            isClosed |= closes;
-            over =
-            [
-                .. held.Where(one =>
-                    one.Readers == 0 && (isClosed || !TakesReaders(one) || now() - one.UsedAt > IdleTime)
-                ),
-            ];
-            Array.ForEach(over, one => one.Readers = -1);
-        }
-
-        foreach (SharedCapture one in over)
-        {
-            one.Captured.State.Dispose();
-            release();
-            lock (gate)
-            {
-                _ = held.Remove(one);
-            }
+            _ = held.Remove(over);
+            over.Dispose();
         }
     }
 
-    private bool TakesReaders(SharedCapture one) =>
-        one.Readers >= 0 && tail.Continues(one.Index) && now() - one.Since < JoinTime;
+    private bool TakesReaders(SharedCapture one) => tail.Continues(one.Index) && now() - one.Since < JoinTime;
 
-    private async Task AddAsync()
+    private void Add(CapturedSnapshot? captured)
     {
-        Sweep();
-        CapturedSnapshot captured = await capture(CancellationToken.None).ConfigureAwait(false);
-        lock (gate)
+        isCapturing = false;
+        if (captured is not null)
         {
             held.Add(new SharedCapture(captured, now()));
-            Count++;
+            log.LogInformation(
+                RaftEvents.ObserverCapture,
+                "This member has captured its state at entry {Index} for observers",
+                captured.State.At.Index
+            );
         }
     }
 }

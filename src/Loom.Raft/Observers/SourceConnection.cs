@@ -7,19 +7,17 @@ using Loom.Raft.Transport;
 namespace Loom.Raft.Observers;
 
 /// <summary>An observer's connection to its source. One thread receives, and one sends.</summary>
-internal sealed class SourceConnection(ChannelWire wire, MemberId source, ChannelSettings channels) : IDisposable
+internal sealed class SourceConnection(BulkConnection connection, ChannelSettings channels) : IDisposable
 {
     private const int PingMilliseconds = 1000;
 
     // The session's window and the one round of reads keep it far below this.
     private const int MostWaiting = 4096;
 
-    private readonly BulkConnection connection = new(wire, source, channels.HandshakeLimit);
-
     // Never disposed of: the loop may still add to it.
     private BlockingCollection<object> Waiting { get; } = new(MostWaiting);
 
-    public MemberId Source => source;
+    public MemberId Source => connection.Peer;
 
     /// <summary>Asks for the entries behind an index, and waits until the source has confirmed that it is current.</summary>
     /// <param name="after">0: the observer has no state.</param>
@@ -41,7 +39,7 @@ internal sealed class SourceConnection(ChannelWire wire, MemberId source, Channe
             );
         }
 
-        wire.Socket.ReceiveTimeout = (int)(silence / 1_000_000);
+        connection.LimitSilence(silence);
     }
 
     /// <summary>The body is valid until the next call.</summary>

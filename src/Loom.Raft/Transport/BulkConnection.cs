@@ -38,6 +38,9 @@ internal sealed class BulkConnection : IDisposable
 
     public MemberId Peer { get; }
 
+    /// <summary>From now on a wait for bytes that takes longer (ns) ends the connection.</summary>
+    public void LimitSilence(long silence) => wire.Socket.ReceiveTimeout = (int)(silence / 1_000_000);
+
     /// <summary>A writer for the next message's body; <see cref="Send"/> sends it.</summary>
     public WireWriter Begin()
     {

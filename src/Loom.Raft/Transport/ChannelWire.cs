@@ -97,8 +97,15 @@ internal sealed class ChannelWire(Socket socket, SslStream? tls, SocketStream? i
         }
     }
 
-    /// <summary>Behind the handshake, for an owner without a thread. It calls Receive and Send no more.</summary>
-    public Stream OpenAsyncStream() => tls ?? (Stream)new SocketStream(Socket, static () => 0);
+    /// <summary>Behind the handshake. The owner calls Receive and Send no more, but uses TLS or the stream itself.</summary>
+    public SslStream? SwitchTo(PolledStream stream)
+    {
+        if (inner is not null)
+        {
+            inner.Polled = stream;
+        }
+        return tls;
+    }
 
     /// <summary>For an owner that ends the socket without disposing of the wire. Any thread.</summary>
     public void ForgetTrust() => trust?.Dispose();

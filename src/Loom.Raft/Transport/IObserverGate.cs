@@ -9,6 +9,6 @@ internal interface IObserverGate
     /// <param name="certificate">What it has shown; null: the port asks for none.</param>
     HelloResponse Admit(PeerHello theirs, X509Certificate2? certificate);
 
-    /// <summary>Takes over the wire and its socket, and returns at once.</summary>
-    void Serve(ChannelWire wire, PeerHello theirs);
+    /// <summary>Takes over the wire and its socket, and returns at once. False: the caller keeps them.</summary>
+    bool TryServe(ChannelWire wire, PeerHello theirs);
 }

@@ -112,8 +112,7 @@ internal sealed class PeerListener : IDisposable
             ChannelKind channel = hello.Channel;
             if (peer is null)
             {
-                context.Events.Observers!.Serve(wire!, hello);
-                isHandedOver = true;
+                isHandedOver = context.Events.Observers!.TryServe(wire!, hello);
             }
             else if (channel is ChannelKind.Bulk or ChannelKind.Rpc)
             {

@@ -5,7 +5,7 @@ namespace Loom.Raft.Transport;
 
 /// <summary>
 /// A socket as a stream for SslStream, with a deadline for a whole handshake: a socket's own limit is for one receive,
-/// so one byte a second would keep a handshake alive. The deadline holds for synchronous calls only.
+/// so one byte a second would keep a handshake alive. Synchronous only.
 /// </summary>
 internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyStream
 {
@@ -14,6 +14,9 @@ internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyS
 
     /// <summary>The first byte that came: tells TLS from cleartext. -1: none yet.</summary>
     public int FirstByte { get; private set; } = -1;
+
+    /// <summary>Takes all reads and writes from now on. SslStream cannot be given another stream.</summary>
+    public PolledStream? Polled { get; set; }
 
     public override bool CanRead => true;
 
@@ -33,8 +36,16 @@ internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyS
         return read;
     }
 
+    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+        Polled!.ReadAsync(buffer, cancellationToken);
+
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        if (Polled is not null)
+        {
+            Polled.Write(buffer);
+            return;
+        }
         if (Deadline != 0)
         {
             socket.SendTimeout = Left();
@@ -48,23 +59,6 @@ internal sealed class SocketStream(Socket socket, Func<long> now) : ForwardOnlyS
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        socket.ReceiveAsync(buffer, cancellationToken);
-
-    public override async ValueTask WriteAsync(
-        ReadOnlyMemory<byte> buffer,
-        CancellationToken cancellationToken = default
-    )
-    {
-        while (buffer.Length > 0)
-        {
-            int sent = await socket.SendAsync(buffer, cancellationToken).ConfigureAwait(false);
-            buffer = buffer[sent..];
-        }
-    }
-
-    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     private int Left()
     {

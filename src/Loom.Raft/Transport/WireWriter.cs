@@ -14,7 +14,7 @@ internal sealed class WireWriter(int capacity = 4096)
 
     public ReadOnlySpan<byte> Written => buffer.AsSpan(0, Length);
 
-    /// <summary>As <see cref="Written"/>, for a write that is awaited.</summary>
+    /// <summary>As <see cref="Written"/>, for a caller that keeps it.</summary>
     public ReadOnlyMemory<byte> Memory => buffer.AsMemory(0, Length);
 
     /// <summary>The written bytes for patching: headers are filled in after their bodies.</summary>

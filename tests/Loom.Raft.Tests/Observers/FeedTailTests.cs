@@ -1,6 +1,8 @@
 using Loom.Raft.Observers;
+using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
-using Loom.Raft.Tests.Replica;
+using Loom.Raft.Transport;
+using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Observers;
@@ -25,33 +27,69 @@ internal sealed class FeedTailTests
     }
 
     [Test]
-    public async Task FiftyObserversShareOneCaptureUntilTheTailHasPassedIt()
+    public void FiftyObserversShareOneCaptureUntilTheTailHasPassedIt()
     {
-        FeedTail tail = new();
-        int released = 0;
-        SharedCaptures captures = new(
-            tail,
-            _ => Task.FromResult(Capture(tail.LastIndex)),
-            () => released++,
-            static () => 0
-        );
+        (FeedTail tail, long now) = (new(), 0);
+        Capturing member = new(tail);
+        SharedCaptures captures = new(tail, member, () => now, NullLogger.Instance);
         tail.Restart(5);
+        Assert.That(captures.Join(0), Is.Null);
+        SharedCapture[] joined = [.. Enumerable.Range(0, 50).Select(_ => captures.Join(0)!)];
+        Assert.That(member.States.Select(state => state.At.Index), Is.EqualTo(new long[] { 5 }));
 
-        SharedCapture[] joined = await Task.WhenAll(
-            Enumerable.Range(0, 50).Select(_ => captures.JoinAsync(0, default))
-        );
-        Assert.That(captures.Count, Is.EqualTo(1));
+        Assert.That(JoinAt(9)?.Index, Is.EqualTo(9));
+        Assert.That(JoinAt(12), Is.Null, "two are held");
+        Assert.That(member.States.Select(state => state.IsDisposed), Is.All.False);
 
-        tail.Restart(9);
-        Assert.That((await captures.JoinAsync(0, default)).Index, Is.EqualTo(9));
-        Assert.That(released, Is.Zero);
         Array.ForEach(joined, captures.Leave);
-        captures.Sweep();
-        Assert.That(released, Is.EqualTo(1));
+        Assert.That(JoinAt(12)?.Index, Is.EqualTo(12));
+        Assert.That(member.States.Where(state => state.IsDisposed), Is.EqualTo(member.States[..1]));
+
+        SharedCapture? JoinAt(long index)
+        {
+            tail.Restart(index);
+            now += 1_000_000_000;
+            return captures.Join(0) ?? captures.Join(0);
+        }
     }
 
     private static Entry Entry(long index) => new(index, 1, EntryKind.Command, 0, new byte[100]);
 
-    private static CapturedSnapshot Capture(long index) =>
-        new(null!, new TallyMachine().CaptureSnapshot(new(index, 1, default)));
+    private sealed class Capturing(FeedTail tail) : IFeedMember
+    {
+        public List<State> States { get; } = [];
+
+        public RaftNodeStatus Status => throw new NotSupportedException();
+
+        public Configuration Configuration => throw new NotSupportedException();
+
+        public bool IsBusy => false;
+
+        public void Capture(Action<CapturedSnapshot?> done)
+        {
+            States.Add(new State(new(tail.LastIndex, 1, default)));
+            done(new CapturedSnapshot(null!, States[^1]));
+        }
+
+        public string? RefusalOf(PeerHello observer, PolledConnection connection) => null;
+
+        public void ReadIndex(bool mayUseLease, Action<long> done) => throw new NotSupportedException();
+
+        public void Relay(RelayRequested request, long bytes) => throw new NotSupportedException();
+    }
+
+    private sealed class State(StatePosition at) : IStateSnapshot
+    {
+        public StatePosition At => at;
+
+        public bool IsDisposed { get; private set; }
+
+        public ReadOnlyMemory<byte> Header => default;
+
+        public long EstimatedBytes => 0;
+
+        public StateChunk? Read(ReadOnlyMemory<byte> after, int maxBytes) => null;
+
+        public void Dispose() => IsDisposed = true;
+    }
 }

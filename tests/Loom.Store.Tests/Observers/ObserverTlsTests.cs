@@ -42,6 +42,23 @@ internal sealed class ObserverTlsTests
         );
         await FedCluster.RetryAsync(async () => await observer.PutAsync("a"u8.ToArray(), new byte[500_000]));
         Assert.That(observer.Get("a"u8.ToArray())?.Value.Length, Is.EqualTo(500_000));
+
+        // Its snapshot fills the socket, and records of TLS end anywhere.
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 20)
+                .Select(i =>
+                    FedCluster.RetryAsync(async () => await observer.PutAsync(new[] { (byte)i }, new byte[500_000]))
+                )
+        );
+        LoomStore late = await cluster.OpenAsync("dc2", options =>
+            options.PeerTls = authority.Issue("late", names => names.AddDnsName("loom-observer"))
+        );
+        await FedCluster.RetryAsync(async () => await late.ReadBarrierAsync());
+        Assert.That(
+            late.Range(new RangeQuery(KeyRange.All)).Pairs.Sum(pair => pair.Value.Length),
+            Is.EqualTo(21 * 500_000)
+        );
     }
 
     private sealed class Authority : IDisposable

@@ -1,10 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Raft.Consensus;
 using Loom.Raft.Model;
+using Loom.Raft.Observers;
 using Loom.Raft.Tls;
 using Loom.Raft.Transport;
 
-namespace Loom.Raft.Observers;
+namespace Loom.Raft.Host;
 
 /// <summary>Finds an observer's source: a member of its own datacenter, else any other, else a seed.</summary>
 internal sealed class SourceDialler(
@@ -15,11 +17,10 @@ internal sealed class SourceDialler(
     Func<long> now
 )
 {
-    private readonly Lock gate = new();
-    private readonly HashSet<Socket> dialling = [];
+    private readonly AddressDialler dialler = new(channels, tls, now);
+    private readonly SeededRandom random = new(self.Value);
     private volatile Configuration? members;
     private ulong clusterId;
-    private bool isClosed;
 
     /// <summary>Of the first member that responded. The observer follows no other cluster afterwards. 0: none has.</summary>
     public ulong ClusterId => Volatile.Read(ref clusterId);
@@ -68,21 +69,18 @@ internal sealed class SourceDialler(
     }
 
     /// <summary>Ends what is being dialled, from any thread. Nothing is dialled afterwards.</summary>
-    public void Close()
+    public void Close() => dialler.Close();
+
+    /// <summary>Observers must not all choose the same member, nor all dial in step.</summary>
+    public long Draw(long bound)
     {
-        lock (gate)
+        lock (random)
         {
-            isClosed = true;
-            dialling.ToList().ForEach(PeerDial.HangUp);
+            return random.Below(bound);
         }
     }
 
-    private static T[] Shuffled<T>(IEnumerable<T> items)
-    {
-        T[] all = [.. items];
-        System.Security.Cryptography.RandomNumberGenerator.Shuffle<T>(all);
-        return all;
-    }
+    private T[] Shuffled<T>(IEnumerable<T> items) => [.. items.OrderBy(_ => Draw(long.MaxValue))];
 
     /// <summary>Each address of a name is tried by itself: a frozen member accepts a connection, too.</summary>
     private SourceConnection? First(
@@ -93,7 +91,7 @@ internal sealed class SourceDialler(
     {
         foreach (PeerAddress address in urls.Select(PeerAddress.Parse))
         {
-            foreach (IPEndPoint at in Shuffled(Try(address, () => Resolve(address)) ?? []))
+            foreach (IPEndPoint at in Shuffled(Try(address, () => dialler.Resolve(address)) ?? []))
             {
                 if (Try(address, () => dial(address, at)) is { } connection)
                 {
@@ -119,26 +117,6 @@ internal sealed class SourceDialler(
         }
     }
 
-    /// <summary>A resolver that hangs must not hold up the close, nor the next address.</summary>
-    private IPEndPoint[] Resolve(PeerAddress address)
-    {
-        if (IPAddress.TryParse(address.Host, out _))
-        {
-            return address.Resolve();
-        }
-
-        Task<IPAddress[]> asking = Dns.GetHostAddressesAsync(address.Host);
-        for (long until = now() + (2 * channels.HandshakeLimit); Task.WaitAny([asking], 50) < 0; )
-        {
-            if (Volatile.Read(ref isClosed) || now() > until)
-            {
-                throw new IOException("its name was not resolved in time");
-            }
-        }
-
-        return [.. asking.GetAwaiter().GetResult().Select(found => new IPEndPoint(found, address.Port))];
-    }
-
     private bool IsHome(Member member) => member.Datacenter == options.Datacenter;
 
     private SourceConnection Subscribe(PeerAddress address, IPEndPoint at, long after) =>
@@ -152,33 +130,12 @@ internal sealed class SourceDialler(
             return connection;
         });
 
-    private SourceConnection Greet(PeerAddress address, IPEndPoint at, Func<SourceConnection, SourceConnection> then)
-    {
-        Socket? socket = null;
-        ChannelWire? wire = null;
-        try
+    private SourceConnection Greet(PeerAddress address, IPEndPoint at, Func<SourceConnection, SourceConnection> then) =>
+        dialler.Greet(address, at, Hello(), (connection, response) =>
         {
-            _ = PeerDial.Connect([$"http://{at}"], channels.ConnectLimit, made => Adopt(socket = made));
-            long deadline = now() + channels.HandshakeLimit;
-            wire = PeerTls.Dial(socket!, address, tls, deadline, now);
-            MemberId source = Accepted(ChannelHandshake.Ask(wire, Hello(), deadline, now));
-            wire.EndHandshake(channels.HandshakeLimit, channels.BulkSilenceLimit);
-            return then(new SourceConnection(wire, source, channels));
-        }
-        catch
-        {
-            wire?.Dispose();
-            socket?.Dispose();
-            throw;
-        }
-        finally
-        {
-            lock (gate)
-            {
-                _ = dialling.Remove(socket!);
-            }
-        }
-    }
+            Accept(response);
+            return then(new SourceConnection(connection, channels));
+        });
 
     private PeerHello Hello() =>
         PeerHello.Untold(ChannelKind.Observer) with
@@ -190,7 +147,7 @@ internal sealed class SourceDialler(
             Datacenter = options.Datacenter ?? "",
         };
 
-    private MemberId Accepted(HelloResponse response)
+    private void Accept(HelloResponse response)
     {
         PeerHello theirs = response.Self;
         bool isOwn = theirs.ClusterId != 0 && (ClusterId == 0 || theirs.ClusterId == ClusterId);
@@ -200,18 +157,13 @@ internal sealed class SourceDialler(
             Members = theirs.Current;
         }
 
-        return response.Verdict == HelloVerdict.Accepted && isOwn && !theirs.From.IsNone ? theirs.From
-            : response.Reason == ChannelHandshake.UnknownChannel(ChannelKind.Observer)
-                ? throw new WireException("its version of Loom feeds no observers. Upgrade the members")
-            : throw new WireException(response.Reason);
-    }
-
-    private void Adopt(Socket socket)
-    {
-        lock (gate)
+        if (response.Verdict != HelloVerdict.Accepted || !isOwn || theirs.From.IsNone)
         {
-            ObjectDisposedException.ThrowIf(isClosed, this);
-            _ = dialling.Add(socket);
+            throw new WireException(
+                response.Reason == ChannelHandshake.UnknownChannel(ChannelKind.Observer)
+                    ? "its version of Loom feeds no observers. Upgrade the members"
+                    : response.Reason
+            );
         }
     }
 }

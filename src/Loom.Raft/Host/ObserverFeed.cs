@@ -1,0 +1,132 @@
+using System.Security.Cryptography.X509Certificates;
+using Loom.Raft.Consensus;
+using Loom.Raft.Model;
+using Loom.Raft.Observers;
+using Loom.Raft.Replica;
+using Loom.Raft.Snapshots;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Host;
+
+/// <summary>Admits observers to a member, and lets the member work for the thread that feeds them.</summary>
+internal sealed class ObserverFeed : IObserverGate, IFeedMember
+{
+    /// <summary>A further observer is refused, and takes another source.</summary>
+    public const int MostObservers = 1024;
+
+    private readonly ReplicaHost host;
+    private readonly HostContext context;
+
+    public ObserverFeed(ReplicaHost host, HostContext context)
+    {
+        (this.host, this.context) = (host, context);
+        Thread = new FeedThread(
+            context,
+            new FeedSource(this, Tail, context.Options, context.Settings.Channels, context.Now, context.PeerLog)
+        );
+    }
+
+    public FeedTail Tail { get; } = new();
+
+    public FeedThread Thread { get; }
+
+    public RaftNodeStatus Status => host.Board.Status;
+
+    public Configuration Configuration => host.Board.Configuration;
+
+    public bool IsBusy => host.IsBusy;
+
+    /// <summary>The applier's thread.</summary>
+    public void Applied(IReadOnlyList<Entry> entries, UInt128 hash)
+    {
+        Tail.Add(entries, hash);
+        if (Thread.Observers > 0)
+        {
+            Thread.Wake();
+        }
+    }
+
+    public HelloResponse Admit(PeerHello theirs, X509Certificate2? certificate)
+    {
+        (RaftNodeStatus status, Configuration members) = (Status, Configuration);
+        PeerHello untold = PeerHello.Untold(ChannelKind.Observer);
+        if (status.ClusterId == 0)
+        {
+            return new(HelloVerdict.Unavailable, "its cluster has not formed yet", untold);
+        }
+
+        if (RefusalOf(theirs, certificate) is var (verdict, reason))
+        {
+            return new(verdict, reason, untold);
+        }
+
+        // An observer that is refused here still learns of the other members.
+        string? obstacle =
+            status.NoQuorum ? "it has no quorum"
+            : Thread.Observers >= MostObservers ? $"it feeds {MostObservers} observers already"
+            : null;
+        PeerHello own = untold with { ClusterId = status.ClusterId, From = status.MemberId, Current = members };
+        return new(obstacle is null ? HelloVerdict.Accepted : HelloVerdict.Unavailable, obstacle ?? "", own);
+    }
+
+    public bool TryServe(ChannelWire wire, PeerHello theirs) => Thread.TryAdd(wire, theirs);
+
+    public string? RefusalOf(PeerHello observer, PolledConnection connection) =>
+        RefusalOf(observer, connection.Certificate)?.Reason;
+
+    public void ReadIndex(bool mayUseLease, Action<long> done)
+    {
+        Action<long> respond = index => Thread.Post(() => done(index));
+        ReadLease? lease = mayUseLease ? host.TakeReadLease() : null;
+        if (lease is { } held && held.Index <= held.Applied)
+        {
+            respond(held.Index);
+            return;
+        }
+
+        ReadRequest request = new(host.Deadline, respond) { Leased = (lease?.Term ?? 0, lease?.Index ?? 0) };
+        if (!context.Reads.TryEnter(new ReadRequested(request), 0))
+        {
+            respond(-1);
+        }
+    }
+
+    public void Relay(RelayRequested request, long bytes)
+    {
+        RelayRequested posting = new(
+            request.Items,
+            receipt => Thread.Post(() => request.Respond(receipt)),
+            () => Thread.Post(request.Taken)
+        );
+        if (!host.TryWrite(posting, bytes))
+        {
+            posting.Refuse(ProposalRefusal.Overloaded);
+            posting.Taken();
+        }
+    }
+
+    public void Capture(Action<CapturedSnapshot?> done)
+    {
+        if (!host.TryPost(new CaptureRequested(Respond)))
+        {
+            Respond(null);
+        }
+
+        void Respond(CapturedSnapshot? captured)
+        {
+            if (!Thread.Post(() => done(captured)))
+            {
+                captured?.State.Dispose();
+            }
+        }
+    }
+
+    private (HelloVerdict Verdict, string Reason)? RefusalOf(PeerHello theirs, X509Certificate2? certificate) =>
+        ObserverAdmission.Refusal(
+            theirs,
+            certificate,
+            InitialConfiguration.TokenHash(host.Token),
+            Status.ClusterId,
+            Configuration
+        );
+}

@@ -1,0 +1,90 @@
+using Loom.Raft.Consensus;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Observers;
+
+/// <summary>The writes and reads of one observer that its source works on, and their responses (O3, O4).</summary>
+internal sealed class FeedRequests(FeedSource source, MemberId observer)
+{
+    private const int MostReads = 64;
+    private const int MostReceipts = 8192;
+
+    private readonly List<ProposalResponse> receipts = [];
+    private readonly List<ReadResponse> responses = [];
+    private int reads;
+
+    /// <summary>One message of an observer at a time waits in the member's inbox. The next one stays in the socket.</summary>
+    public bool IsRelaying { get; private set; }
+
+    /// <summary>A caller of the observer waits for this entry, so it is sent without a pause.</summary>
+    public long Awaited { get; private set; }
+
+    public bool HasResponses => receipts.Count + responses.Count > 0;
+
+    /// <exception cref="WireException">No observer sends this.</exception>
+    public void Take(FrameKind kind, ReadOnlySpan<byte> body)
+    {
+        switch (kind)
+        {
+            case FrameKind.Forward when ForwardCodec.Decode(body) is ForwardProposals proposals:
+                Relay(proposals.Items, body.Length);
+                break;
+            case FrameKind.ReadRequest when ++reads <= MostReads:
+                ReadRound round = FeedCodec.DecodeRound(body);
+                source.Member.ReadIndex(round.MayUseLease, index => Respond(new ReadResponse(round.Context, index)));
+                break;
+            case FrameKind.Ping:
+                break;
+            default:
+                throw new WireException($"an unexpected frame of kind {(byte)kind}");
+        }
+    }
+
+    public void SendResponses(PolledConnection connection)
+    {
+        if (receipts.Count > 0)
+        {
+            ForwardMessage message = new ForwardReceipts(MemberId.None, observer, [.. receipts]);
+            connection.Send(FrameKind.Forward, source.Encode(message, ForwardCodec.Encode));
+            receipts.Clear();
+        }
+
+        foreach (ReadResponse response in responses)
+        {
+            connection.Send(FrameKind.ReadResponse, source.Encode(response, FeedCodec.Encode));
+        }
+
+        reads -= responses.Count;
+        responses.Clear();
+    }
+
+    private void Relay(IReadOnlyList<ProposalItem> items, int bytes)
+    {
+        int longest = source.Options.MaxProposalBytes + Envelope.HeaderBytes;
+        if (items.Count > MostReceipts || items.Any(item => item.Body.Length > longest))
+        {
+            throw new WireException("more writes in one message, or a larger one, than this member accepts");
+        }
+
+        IsRelaying = true;
+        source.Member.Relay(new RelayRequested(items, Respond, () => IsRelaying = false), bytes);
+    }
+
+    private void Respond(ProposalResponse receipt)
+    {
+        // One that is dropped is silence: the observer sends the write again.
+        if (receipts.Count < MostReceipts)
+        {
+            receipts.Add(receipt);
+            Awaited = Math.Max(Awaited, receipt.Index);
+        }
+    }
+
+    private void Respond(ReadResponse response)
+    {
+        responses.Add(response);
+        Awaited = Math.Max(Awaited, response.Index);
+    }
+}

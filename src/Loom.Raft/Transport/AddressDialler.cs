@@ -1,0 +1,100 @@
+using System.Net;
+using System.Net.Sockets;
+using Loom.Raft.Tls;
+
+namespace Loom.Raft.Transport;
+
+/// <summary>Dials single addresses for a caller that is no member. Safe from any thread. Each wait is bounded.</summary>
+internal sealed class AddressDialler(ChannelSettings channels, TlsFiles? tls, Func<long> now)
+{
+    private const int MostResolving = 8;
+
+    private readonly List<Socket> dialling = [];
+    private volatile bool isClosed;
+    private int resolving;
+
+    /// <summary>A name is resolved on a thread of its own. A resolver that hangs must not hold up the next address.</summary>
+    /// <exception cref="IOException">The name has no address now.</exception>
+    public IPEndPoint[] Resolve(PeerAddress address)
+    {
+        if (IPAddress.TryParse(address.Host, out _))
+        {
+            return address.Resolve();
+        }
+
+        if (Volatile.Read(ref resolving) >= MostResolving)
+        {
+            throw new IOException("the resolver of names does not respond");
+        }
+
+        (IPEndPoint[]? found, string problem) = (null, "its name was not resolved in time");
+        Thread thread = new(Ask) { IsBackground = true, Name = "loom resolve" };
+        _ = Interlocked.Increment(ref resolving);
+        thread.UnsafeStart();
+        for (long until = now() + (2 * channels.HandshakeLimit); !thread.Join(50) && !isClosed && now() < until; ) { }
+
+        return found ?? throw new IOException(problem);
+
+        void Ask()
+        {
+            try
+            {
+                found = address.Resolve();
+            }
+            catch (Exception e)
+            {
+                problem = e.Message;
+            }
+
+            _ = Interlocked.Decrement(ref resolving);
+        }
+    }
+
+    /// <summary>Exchanges the hellos, and calls <paramref name="then"/>. If that throws, the connection is closed.</summary>
+    public T Greet<T>(PeerAddress address, IPEndPoint at, PeerHello hello, Func<BulkConnection, HelloResponse, T> then)
+    {
+        Socket? socket = null;
+        ChannelWire? wire = null;
+        try
+        {
+            _ = PeerDial.Connect([$"http://{at}"], channels.ConnectLimit, made => Adopt(socket = made));
+            long deadline = now() + channels.HandshakeLimit;
+            wire = PeerTls.Dial(socket!, address, tls, deadline, now);
+            HelloResponse response = ChannelHandshake.Ask(wire, hello, deadline, now);
+            wire.EndHandshake(channels.HandshakeLimit, channels.BulkSilenceLimit);
+            return then(new BulkConnection(wire, response.Self.From, channels.HandshakeLimit), response);
+        }
+        catch
+        {
+            wire?.Dispose();
+            socket?.Dispose();
+            throw;
+        }
+        finally
+        {
+            lock (dialling)
+            {
+                _ = dialling.Remove(socket!);
+            }
+        }
+    }
+
+    /// <summary>Ends what is being dialled. Nothing is dialled afterwards.</summary>
+    public void Close()
+    {
+        lock (dialling)
+        {
+            isClosed = true;
+            dialling.ForEach(PeerDial.HangUp);
+        }
+    }
+
+    private void Adopt(Socket socket)
+    {
+        lock (dialling)
+        {
+            ObjectDisposedException.ThrowIf(isClosed, this);
+            dialling.Add(socket);
+        }
+    }
+}

@@ -1,0 +1,48 @@
+namespace Loom.Raft.Transport;
+
+/// <summary>A message that becomes frames one by one. So a hundred connections do not each hold a copy of a large entry.</summary>
+internal sealed class OutgoingMessage(FrameKind kind, IReadOnlyList<ReadOnlyMemory<byte>> parts)
+{
+    private int part;
+    private int offset;
+
+    /// <summary>True: that was its last frame.</summary>
+    public bool AppendFrame(WireWriter writer)
+    {
+        int start = writer.Length;
+        _ = writer.Reserve(Frame.HeaderSize);
+        FrameKind frame = (part, offset) == (0, 0) ? Begin(writer) : FrameKind.ChunkNext;
+        for (; part < parts.Count; (part, offset) = (part + 1, 0))
+        {
+            ReadOnlySpan<byte> rest = parts[part].Span[offset..];
+            int size = Math.Min(rest.Length, start + Frame.HeaderSize + Frame.MaxBody - writer.Length);
+            writer.Bytes(rest[..size]);
+            if (size < rest.Length)
+            {
+                offset += size;
+                break;
+            }
+        }
+
+        Frame.Seal(writer.Patch(start), frame);
+        return part == parts.Count;
+    }
+
+    private FrameKind Begin(WireWriter writer)
+    {
+        int length = 0;
+        for (int i = 0; i < parts.Count; i++)
+        {
+            length += parts[i].Length;
+        }
+
+        if (length <= Frame.MaxBody)
+        {
+            return kind;
+        }
+
+        writer.UInt32((uint)length);
+        writer.Byte((byte)kind);
+        return FrameKind.ChunkFirst;
+    }
+}
