@@ -210,7 +210,11 @@ public sealed class RaftNode : IRaftNode
         CancellationToken cancellationToken = default
     )
     {
-        RequireMember("move the leadership");
+        if (host is ObserverHost)
+        {
+            throw ObserverRefusal.OfTransfer(Configuration, Status);
+        }
+
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
         Call<bool> call = host.Calls.Transfers.TryRent() ?? throw Overloaded();
         if (!host.TryPost(new TransferRequested(new TransferRequest(target, host.Deadline, call))))
@@ -234,7 +238,10 @@ public sealed class RaftNode : IRaftNode
     )
     {
         ArgumentNullException.ThrowIfNull(change);
-        RequireMember("change the members or the settings");
+        if (host is ObserverHost)
+        {
+            throw ObserverRefusal.OfChange(Configuration, Status);
+        }
 
         // The change is checked by the members as this replica knows them, so it must know the newest.
         _ = await ReadIndexAsync(cancellationToken).ConfigureAwait(false);
@@ -349,12 +356,4 @@ public sealed class RaftNode : IRaftNode
     }
 
     private static RaftException Overloaded() => CallErrors.Of(RaftErrorCode.Overloaded, WriteOutcome.NotApplied);
-
-    private void RequireMember(string what)
-    {
-        if (host is ObserverHost)
-        {
-            throw new RaftException(RaftErrorCode.BadTransferTarget, $"An observer cannot {what}. Ask a member.");
-        }
-    }
 }

@@ -16,6 +16,10 @@ internal static class ReplicaCalls
     /// <inheritdoc cref="Replica.StoreReplica.Load"/>
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;
 
+    /// <summary>The folder that an open observer has made for itself. Its meters carry that path. Null: a member.</summary>
+    public static string? ObserverFolder(this ILoomReplica store) =>
+        store is LoomStore { Replica: { Scratch: not null } replica } ? replica.Options.DataDirectory : null;
+
     /// <inheritdoc cref="LoomStore.ConfirmAsync"/>
     public static async ValueTask ConfirmAsync(this ILoomStore store, CancellationToken cancellationToken)
     {

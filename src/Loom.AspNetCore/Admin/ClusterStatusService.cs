@@ -134,6 +134,9 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             Autopilot = raft.Autopilot ?? "",
             FeatureLevel = status.Configuration.FeatureLevel,
             ReadLeaseMilliseconds = (long)status.Configuration.ReadLeaseDuration.TotalMilliseconds,
+            Observers = raft.Observers,
+            IsObserver = raft.IsObserver,
+            SourceId = raft.Source.Value,
             SnapshotBytes = raft.Snapshot?.Bytes ?? 0,
             SnapshotEstimatedBytes = raft.Snapshot?.EstimatedBytes ?? 0,
         };

@@ -1,6 +1,7 @@
 using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd;
+using Loom.Raft.Model;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Admin;
@@ -10,9 +11,21 @@ internal sealed class EventsService(Callers callers) : Events.EventsBase
 {
     public override async Task<ListEventsResponse> List(ListEventsRequest request, ServerCallContext context)
     {
-        IReadOnlyList<LoomEvent> events = await callers
-            .For(context)
-            .Diagnostics.EventsAsync(UnixMicros.ToTime(request.SinceMicros), context.CancellationToken);
+        ILoomReplica store = callers.For(context);
+        IReadOnlyList<LoomEvent> events = await store.Diagnostics.EventsAsync(
+            UnixMicros.ToTime(request.SinceMicros),
+            context.CancellationToken
+        );
+
+        // The caller would take the observer's own events for those of the cluster.
+        if (store.Status is { Raft.IsObserver: true } status)
+        {
+            throw new LoomException(
+                LoomErrorCode.InvalidRequest,
+                $"This server is an observer, and cannot gather the events of members. {ObserverRefusal.CallAMember(status.Configuration, status.Raft)}."
+            );
+        }
+
         ListEventsResponse response = new();
         response.Events.AddRange(
             events.Select(one => new MemberEvent

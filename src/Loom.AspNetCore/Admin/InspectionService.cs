@@ -86,6 +86,7 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
         {
             ClusterId = $"{status.Raft.ClusterId:x}",
             AskedMember = status.Configuration.Find(status.Raft.MemberId)?.Name ?? "",
+            IsOfObserver = status.Raft.IsObserver,
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
             Members =

@@ -36,7 +36,10 @@ internal sealed class PortRpcHandlers(
         {
             MeterOptions meter = new("Loom.Server")
             {
-                Tags = [new(MemberMeter.DirectoryTag, Path.GetFullPath(settings.DataDirectory))],
+                Tags =
+                [
+                    new(MemberMeter.DirectoryTag, Path.GetFullPath(store.ObserverFolder() ?? settings.DataDirectory)),
+                ],
             };
             ILogger log = loggers.CreateLogger("Loom.Server.Tls");
             responses.Add(

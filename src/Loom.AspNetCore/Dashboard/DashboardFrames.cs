@@ -60,18 +60,21 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
         LoomStatus status = store.Status;
         RaftNodeStatus raft = status.Raft;
         ClusterObservation seen = Observe(status, stats);
-        ClusterSummary summary = ClusterSummary.Of(seen);
+        ClusterSummary summary = raft.IsObserver
+            ? ClusterSummary.OfObserver(seen, raft.Source)
+            : ClusterSummary.Of(seen);
         return new JsonObject
         {
             ["condition"] = summary.Condition.ToString(),
             ["headline"] = raft.Failure is null ? summary.Headline : $"{seen.Viewer} has failed.",
             ["canLoseVoters"] = summary.CanLoseVoters,
             ["self"] = raft.MemberId.ToString(),
+            ["observer"] = raft.IsObserver,
             ["leader"] = seen.HasLeader ? raft.Leader.ToString() : null,
             ["term"] = raft.Term,
             ["noQuorum"] = raft.NoQuorum,
-            ["placement"] = status.Placement,
-            ["problem"] = raft.Failure ?? (raft.ClusterId == 0 ? raft.Problem : null),
+            ["placement"] = raft.IsObserver ? "" : status.Placement,
+            ["problem"] = raft.Failure ?? (raft.ClusterId == 0 || raft.IsObserver ? raft.Problem : null),
             ["revision"] = status.Revision.Number,
             ["compacted"] = status.CompactRevision.Number,
             ["keys"] = status.Keys,
@@ -98,11 +101,13 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
         RaftNodeStatus raft = status.Raft;
         return new ClusterObservation
         {
-            Viewer = status.Configuration.Find(raft.MemberId)?.Name ?? "This member",
+            Viewer = raft.IsObserver
+                ? "This observer"
+                : status.Configuration.Find(raft.MemberId)?.Name ?? "This member",
             Configuration = status.Configuration,
             Conditions = status.Configuration.Members.ToDictionary(
                 member => member.Id,
-                member => ConditionOf(member.Id, raft, reports)
+                member => raft.IsObserver ? MemberCondition.NotAsked : ConditionOf(member.Id, raft, reports)
             ),
             IsFormed = raft.ClusterId != 0,
             HasLeader = raft is { Leader.IsNone: false, NoQuorum: false, Failure: null },

@@ -77,11 +77,11 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         return frame;
     }
 
-    /// <summary>Each member has at most one request open.</summary>
+    /// <summary>Each member has at most one request open. An observer can ask none.</summary>
     private void Ask(bool isFirst)
     {
         Collect();
-        IReadOnlyList<Member> members = store.Cluster.Members;
+        IReadOnlyList<Member> members = store.Status.Raft.IsObserver ? [] : store.Cluster.Members;
         foreach (MemberId known in stats.Keys.Where(id => isFirst || members.All(member => member.Id != id)).ToArray())
         {
             stats.Remove(known);

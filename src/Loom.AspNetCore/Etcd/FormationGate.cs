@@ -50,7 +50,7 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
                 throw EtcdError.From(
                     new LoomException(
                         LoomErrorCode.NoQuorum,
-                        $"The cluster has not formed yet: {raft.Problem ?? "the last members are being heard"}. Outcome of this write: not applied. Start the missing members, and try again.",
+                        $"The cluster has not formed yet: {raft.Problem?.TrimEnd('.') ?? "the last members are being heard"}. Outcome of this write: not applied. Start the missing members, and try again.",
                         WriteOutcome.NotApplied
                     )
                 );

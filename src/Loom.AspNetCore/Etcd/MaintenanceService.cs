@@ -217,7 +217,9 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
     {
         ILoomReplica store = await callers.RequireRootAsync(context);
         LoomStatus status = store.Status;
-        if (status.Raft.Leader != status.Raft.MemberId)
+
+        // An observer's store refuses below, with the same code, and names the leader.
+        if (status.Raft.Leader != status.Raft.MemberId && !status.Raft.IsObserver)
         {
             throw EtcdError.Refused(LoomErrorCode.NotLeader);
         }

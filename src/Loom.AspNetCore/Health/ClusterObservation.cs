@@ -21,6 +21,9 @@ internal enum MemberCondition
 
     /// <summary>No member that responds hears it. Without a quorum this says nothing about the member itself.</summary>
     Unheard,
+
+    /// <summary>The viewer is an observer, which asks no member.</summary>
+    NotAsked,
 }
 
 /// <summary>What one member, or <c>loom status</c> through it, has seen of the cluster.</summary>

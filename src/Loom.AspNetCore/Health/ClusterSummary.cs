@@ -50,6 +50,15 @@ internal sealed record ClusterSummary(
         );
     }
 
+    /// <summary>An observer speaks of itself and of the alarms. It knows nothing of the health of members.</summary>
+    public static ClusterSummary OfObserver(ClusterObservation seen, MemberId source) =>
+        seen.Configuration.Find(source) is not { } feeder
+            ? new(ClusterCondition.NoQuorum, "No member feeds this observer.")
+        : !seen.HasLeader
+            ? new(ClusterCondition.NoQuorum, $"{feeder.Label} feeds this observer, and knows no leader with a quorum.")
+        : Outages(seen).FirstOrDefault() is { } alarm ? new(ClusterCondition.Degraded, alarm)
+        : new(ClusterCondition.Ok, $"{feeder.Label} feeds this observer.");
+
     private static string WithoutQuorum(ClusterObservation seen)
     {
         Member[] unheard = In(seen, MemberCondition.Unheard);

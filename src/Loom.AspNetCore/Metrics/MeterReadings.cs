@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using Loom.AspNetCore.Counting;
@@ -16,17 +17,22 @@ internal sealed class MeterReadings : IDisposable
     /// <summary>Series that an instrument may have: the attempts of jobs have the most, some 600.</summary>
     private const int MaxSeries = 1024;
 
-    private readonly MeterListener listener = new();
     private readonly ConcurrentDictionary<Instrument, ConcurrentDictionary<string, double>> values = new();
     private readonly ConcurrentDictionary<Instrument, HistogramCounts> histograms = new();
     private readonly ConcurrentDictionary<Instrument, ConcurrentDictionary<string, HistogramCounts>> tagged = new();
-    private readonly string directory;
+    private MeterListener listener;
+    private string directory;
 
     /// <param name="directory">The member's data directory: its name may be that of another store in this process.</param>
-    public MeterReadings(string directory)
+    public MeterReadings(string directory) => ListenTo(directory);
+
+    /// <summary>Drops all readings, and listens to the meters of this directory from now on.</summary>
+    [MemberNotNull(nameof(listener), nameof(directory))]
+    public void ListenTo(string path)
     {
-        this.directory = Path.GetFullPath(directory);
-        listener.InstrumentPublished = Published;
+        listener?.Dispose();
+        directory = Path.GetFullPath(path);
+        listener = new MeterListener { InstrumentPublished = Published };
         listener.MeasurementsCompleted = (instrument, state) =>
         {
             values.TryRemove(instrument, out _);

@@ -31,7 +31,18 @@ internal sealed class NodeMetrics : IAsyncDisposable
     }
 
     /// <summary>Begins to sample. To be called once, when the store is open.</summary>
-    public void Start() => sampling = SampleAsync(closing.Token);
+    public void Start()
+    {
+        if (store.ObserverFolder() is { } folder)
+        {
+            lock (gate)
+            {
+                readings.ListenTo(folder);
+            }
+        }
+
+        sampling = SampleAsync(closing.Token);
+    }
 
     public void Map(IEndpointRouteBuilder routes) =>
         HealthEndpoints.Map(routes, "/metrics", async context =>

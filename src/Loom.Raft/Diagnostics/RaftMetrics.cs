@@ -68,6 +68,7 @@ internal sealed class RaftMetrics : IDisposable
             () => status().HoldsReadLease ? 1 : 0,
             "1: this member serves linearizable reads without the network."
         );
+        meter.Gauge("loom.raft.observers", () => status().Observers, "Observers that this member feeds.");
         meter.Gauges(
             "loom.raft.peer.holds_read_lease",
             () => status().ReadLeaseHolders.Select(holder => new Measurement<int>(1, PeerTag(holder))),

@@ -58,7 +58,12 @@ internal sealed class ObserverHost : RaftHost
         Rpc = new MemberRpc(
             new RpcHandlers(),
             () => (id, Board.Configuration),
-            static (_, _, _) => Task.FromResult(RpcResponse.None("cannot be asked through an observer. Ask a member"))
+            (member, _, _) =>
+                Task.FromResult(
+                    RpcResponse.None(
+                        $"cannot be asked through an observer. {ObserverRefusal.Call(Board.Configuration.Find(member))}"
+                    )
+                )
         );
     }
 
@@ -93,6 +98,7 @@ internal sealed class ObserverHost : RaftHost
         {
             Problem = Problem,
             Snapshot = follower.Progress,
+            IsObserver = true,
             ObserverDatacenter = Context.Options.Datacenter,
         };
 

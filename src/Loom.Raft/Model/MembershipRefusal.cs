@@ -38,4 +38,7 @@ public enum MembershipRefusal : byte
 
     /// <summary>One datacenter could acknowledge writes alone, and its loss would take them. Now none can.</summary>
     QuorumInOneDatacenter = 11,
+
+    /// <summary>The caller asked an observer. Only a member takes a change; the message names one.</summary>
+    AskedObserver = 12,
 }

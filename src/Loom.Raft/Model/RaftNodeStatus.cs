@@ -25,6 +25,9 @@ public sealed record RaftNodeStatus
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public MemberId Source { get; init; }
 
+    /// <summary>This replica is an observer, also while its <see cref="Role"/> is forming, failed or stopped.</summary>
+    internal bool IsObserver { get; init; }
+
     /// <summary>On an observer: its datacenter, which no configuration holds. Elsewhere null.</summary>
     internal string? ObserverDatacenter { get; init; }
 

@@ -1,3 +1,4 @@
+using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
 namespace Loom.Raft;
@@ -19,6 +20,11 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
         ArgumentNullException.ThrowIfNull(current);
         ArgumentNullException.ThrowIfNull(change);
         ArgumentNullException.ThrowIfNull(status);
+        if (status.IsObserver)
+        {
+            throw ObserverRefusal.OfChange(current, status);
+        }
+
         if (status.NoQuorum)
         {
             throw new RaftException(

@@ -23,6 +23,14 @@ internal sealed class CommandException(int exitCode, string problem, string? fix
     public static CommandException Failure(string problem, string? fix = null) =>
         new(Errors.ExitCode.Failure, problem, fix);
 
+    /// <summary>A command that examines the members has reached an observer, and no member.</summary>
+    /// <param name="known">What the observer says of itself.</param>
+    public static CommandException OnlyObserver(string known) =>
+        Unreachable(
+            $"the endpoint is an observer ({known}), and no member responds at a client URL",
+            "name a member with --endpoints; the observer's /readyz says whether it serves"
+        );
+
     public static CommandException Unreachable(string problem, string? fix) =>
         new(Errors.ExitCode.Unreachable, problem, fix);
 }

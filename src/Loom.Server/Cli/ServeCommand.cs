@@ -72,5 +72,7 @@ internal static class ServeCommand
             "  loom serve --name east1 --initial-cluster east1@east=http://10.0.1.1:2380,west1@west=http://10.0.2.1:2380,south1@south=http://10.0.3.1:2380 \\"
         );
         output.WriteLine("    --listen-client-urls http://10.0.1.1:2379 --data-dir /var/lib/loom");
+        output.WriteLine("Example, an observer of that cluster:");
+        output.WriteLine("  loom serve --observer --seeds http://10.0.1.1:2380,http://10.0.2.1:2380 --datacenter east");
     }
 }

@@ -49,7 +49,6 @@ internal static partial class OtherVariables
         "REWRITE",
         "ROUNDS",
         "SEED",
-        "SEEDS",
     ];
 
     /// <param name="suffix">The name without LOOM_ or ETCD_.</param>

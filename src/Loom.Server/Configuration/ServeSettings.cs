@@ -79,6 +79,7 @@ internal sealed record ServeSettings
     /// <exception cref="ConfigurationException">A setting is wrong.</exception>
     public static ServeSettings From(SettingSources sources, bool serves = true)
     {
+        IReadOnlyList<string> seeds = ObserverSettings.ReadSeeds(sources);
         (IReadOnlyList<InitialMember> cluster, InitialMember? self) = MemberList.Read(sources);
         IReadOnlyList<string> listen = PeerUrl.CheckAll("--listen-client-urls", sources.Text("listen-client-urls"));
         CheckListen("--listen-client-urls", listen);
@@ -109,11 +110,12 @@ internal sealed record ServeSettings
         TlsOptions? clients = clientTls.Of(listen, listenMetrics, store.DataDirectory);
         store.AdvertiseClientUrls = Advertised(sources, listen);
         store.ListenPeerUrls = listenPeers;
+        store.Seeds = seeds;
         store.PeerTls = !serves
             ? null
             : peerTls.OfMembers(
                 listenPeers.Count > 0 ? listenPeers : self?.PeerUrls ?? [],
-                [.. cluster.SelectMany(m => m.PeerUrls)],
+                [.. seeds, .. cluster.SelectMany(m => m.PeerUrls)],
                 store.DataDirectory
             );
         return new ServeSettings

@@ -191,6 +191,20 @@ internal static class SettingTable
             "where members reach this one (default: its entry in --initial-cluster)"
         ),
         new(
+            "observer",
+            SettingKind.Boolean,
+            Works,
+            "false",
+            "be an observer: a replica without a vote, a name, a peer port or a lasting disk"
+        ),
+        new(
+            "seeds",
+            Text,
+            Works,
+            "",
+            "for --observer: peer URLs of some members, with commas; a name may have several addresses"
+        ),
+        new(
             "placement-goal",
             Text,
             Works,

@@ -50,6 +50,8 @@ internal sealed class NodeHost
         systemd = new ServiceManager(Print);
     }
 
+    private bool IsObserver => settings.Store.Seeds.Count > 0;
+
     /// <summary>
     /// Runs until a signal, <paramref name="stop"/>, or the failure of the member. Returns the exit code.
     /// </summary>
@@ -146,7 +148,7 @@ internal sealed class NodeHost
         {
             await stopping.CancelAsync();
             await ready;
-            Print($"error: this member serves nothing more: {failure}");
+            Print($"error: this {(IsObserver ? "observer" : "member")} serves nothing more: {failure}");
             using CancellationTokenSource drained = new(StopLimit - StoreShare, time);
             await EndAsync(store, server, drained.Token)
                 .WaitAsync(StopLimit, time, CancellationToken.None)
@@ -298,7 +300,7 @@ internal sealed class NodeHost
 
     private async Task<int> StopAsync(ILoomReplica store, NodeServer server)
     {
-        Print("stopping: handing over, draining, closing");
+        Print(IsObserver ? "stopping: draining, closing" : "stopping: handing over, draining, closing");
         systemd.Stopping();
         server.Health.Stopping = true;
         Task limit = Task.Delay(StopLimit, time);
@@ -363,7 +365,14 @@ internal sealed class NodeHost
             members == 1
                 ? "a cluster of one member"
                 : $"{members} members in {datacenters} datacenter{(datacenters == 1 ? "" : "s")}";
-        return $"ready: {self?.Name} ({role} in {self?.Datacenter}) serves {string.Join(' ', addresses.Bound)}; {cluster}. {status.Placement}".TrimEnd();
+        string source = status.Configuration.Find(status.Raft.Source)?.Label ?? "no member now";
+        string who = status.Raft.IsObserver
+            ? $"an observer (fed by {source})"
+            : $"{self?.Name} ({role} in {self?.Datacenter})";
+
+        // An observer does not know which voters are missing.
+        string placement = status.Raft.IsObserver ? "" : status.Placement;
+        return $"ready: {who} serves {string.Join(' ', addresses.Bound)}; {cluster}. {placement}".TrimEnd();
     }
 
     internal static string WaitingFor(LoomStatus status)
@@ -371,6 +380,13 @@ internal sealed class NodeHost
         if (status.Raft.Problem is { } obstacle)
         {
             return $"waiting: {obstacle}";
+        }
+
+        if (status.Raft.IsObserver)
+        {
+            return status.Raft.Snapshot is null
+                ? "waiting: this observer has not caught up, or its cluster has no leader with a quorum"
+                : "waiting: this observer copies the data of a member";
         }
 
         string[] silent =

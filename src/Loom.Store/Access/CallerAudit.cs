@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Loom.Raft.Model;
 using Loom.Store.Audit;
 using Loom.Store.Commands;
 
@@ -26,7 +27,9 @@ internal static class CallerAudit
         AuditFeed feed = access.Replica.Machine.Audit
             ?? throw new LoomException(
                 LoomErrorCode.InvalidRequest,
-                "This member keeps no audit feed. Start it with --audit-retention-bytes (LoomOptions.AuditRetentionBytes). It records changes from then on."
+                access.Replica.Status is { Raft.IsObserver: true } status
+                    ? $"This server is an observer, and keeps no audit feed. {ObserverRefusal.CallAMember(status.Configuration, status.Raft)}."
+                    : "This member keeps no audit feed. Start it with --audit-retention-bytes (LoomOptions.AuditRetentionBytes). It records changes from then on."
             );
         AuditReader reader = new(feed, query);
 

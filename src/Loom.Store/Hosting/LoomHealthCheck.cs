@@ -128,7 +128,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request)
             ["leader"] = status.Raft.Leader.ToString(),
             ["lag"] = Lag(status),
             ["revision"] = status.Revision.Number,
-            ["datacenter"] = self?.Datacenter ?? "",
+            ["datacenter"] = self?.Datacenter ?? status.Raft.ObserverDatacenter ?? "",
             ["datacenters"] = string.Join(
                 ",",
                 status

@@ -11,6 +11,9 @@ internal sealed record ClusterReport
     /// <summary>The name of the member that gathered them.</summary>
     public string AskedMember { get; set; } = "";
 
+    /// <summary>An observer was asked. It lists the members, and has no facts of them.</summary>
+    public bool IsOfObserver { get; set; }
+
     /// <summary>A commit needs voters of two datacenters.</summary>
     public bool NeedsTwoDatacenters { get; set; }
 

@@ -73,6 +73,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
         json.WriteNumber("commit", raft.CommitIndex);
         json.WriteNumber("applied", raft.AppliedIndex);
         json.WriteNumber("watches", status.Watches);
+        json.WriteNumber("observers", raft.Observers);
         json.WriteNumber("diskFree", status.DiskFreeBytes);
         json.WriteString("trouble", raft.Failure ?? raft.LogPause ?? raft.ApplyPause ?? status.SpaceRefusal);
         json.WriteString("autopilot", raft.Autopilot);

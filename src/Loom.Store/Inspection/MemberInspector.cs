@@ -115,6 +115,7 @@ internal sealed class MemberInspector : IDisposable
             Keys = status.Keys,
             Versions = status.Versions,
             Watches = status.Watches,
+            Observers = raft.Observers,
             LogBytes = raft.LogBytes,
             SizeInUseBytes = status.SizeInUseBytes,
             QuotaBytes = status.QuotaBytes,

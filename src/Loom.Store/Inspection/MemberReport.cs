@@ -97,6 +97,9 @@ internal sealed record StatusReport
 
     public int Watches { get; set; }
 
+    /// <summary>Those that this member feeds.</summary>
+    public int Observers { get; set; }
+
     public long LogBytes { get; set; }
 
     public long SizeInUseBytes { get; set; }

@@ -6,6 +6,7 @@ using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Loom.AspNetCore.Tests.Mapping;
 
@@ -119,6 +120,45 @@ internal sealed class EmbeddedClusterTests
             member.Log.Lines.Any(line =>
                 line.StartsWith("Warning: Any program that reaches", StringComparison.Ordinal)
             );
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task The_same_application_with_seeds_is_an_observer_and_serves_the_same()
+    {
+        await members[0].LoomAsync("put", "before", "1");
+        await using WebMember observer = new(
+            $"Loom:Seeds={members[0].Store.Cluster.Members[0].PeerUrls[0]}",
+            "Loom:ElectionTimeout=5s"
+        );
+        await (observer.App = Sample(observer.Builder)).StartAsync();
+        await Wait.UntilAsync(
+            () => observer.AskAsync(observer.Web + "/readyz"),
+            response => response.Status == HttpStatusCode.OK
+        );
+        Assert.That(observer.Store.Get("before"u8.ToArray()), Is.Not.Null, "ready means caught up");
+
+        HealthCheckService checks = observer.App.Services.GetRequiredService<HealthCheckService>();
+        HealthReport health = await Wait.UntilAsync(
+            () => checks.CheckHealthAsync(),
+            report => report.Status == HealthStatus.Healthy
+        );
+        Assert.That(health.Entries["loom-ready"].Data["role"], Is.EqualTo("observer"));
+        Assert.That(Ctl(observer.Client, "put", "through", "2"), Is.EqualTo("OK\n"));
+        Assert.That(
+            (await observer.AskAsync(observer.Web + "/lb/leader")).Status,
+            Is.EqualTo(HttpStatusCode.ServiceUnavailable)
+        );
+        await Wait.UntilAsync(
+            () => observer.AskAsync(observer.Client + "/metrics"),
+            response => response.Text.Contains("\nloom_raft_applied_index ", StringComparison.Ordinal)
+        );
+
+        LoomException? refusal = await Assert.ThrowsAsync<LoomException>(async () =>
+            await observer.Store.Cluster.TransferLeadershipAsync()
+        );
+        Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NotLeader));
+        Assert.That(refusal.Message, Does.Contain("is an observer, and cannot transfer leadership. Call "));
     }
 
     [Test]

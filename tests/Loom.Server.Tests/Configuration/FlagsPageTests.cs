@@ -28,6 +28,8 @@ internal sealed class FlagsPageTests
         "reported-etcd-version",
         "preferred-datacenters",
         "read-leases",
+        "observer",
+        "seeds",
     ];
 
     [Test]

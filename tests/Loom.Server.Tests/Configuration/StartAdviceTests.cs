@@ -10,6 +10,7 @@ namespace Loom.Server.Tests.Configuration;
 [TestFixture]
 internal sealed class StartAdviceTests
 {
+    private const string Observer = "--observer --seeds http://loom:2380";
     private const string ListenHere = "--listen-client-urls https://127.0.0.1:2379";
 
     [TestCase(
@@ -19,6 +20,18 @@ internal sealed class StartAdviceTests
     )]
     [TestCase("--listen-client-urls http://nothere:2379", "127.0.0.1", "--listen-client-urls http://127.0.0.1:2379")]
     [TestCase("--listen-peer-urls unix://socket", "write http://host:port", "--listen-peer-urls http://127.0.0.1:2380")]
+    [TestCase("--observer", "--seeds http://", Observer)]
+    [TestCase("--seeds http://loom:2380", "add --observer", Observer)]
+    [TestCase("--observer --seeds loom:2380", "write http://host:port", Observer)]
+    [TestCase($"{Observer} --initial-cluster default=http://127.0.0.1:1", "--initial-cluster to the members", Observer)]
+    [TestCase($"{Observer} --read-leases", "--read-leases to the members", Observer)]
+    [TestCase($"{Observer} --backup-dir b", "--backup-dir to the members", Observer)]
+    [TestCase($"{Observer} --peer-auto-tls", "--data-dir", $"{Observer} --peer-auto-tls --data-dir d")]
+    [TestCase(
+        "--observer --seeds https://loom:2380",
+        "name the two files",
+        "--observer --seeds https://loom:2380 --peer-cert-file a.pem --peer-key-file a.key"
+    )]
     [TestCase("--nmae x", "did you mean --name?", "--name x")]
     [TestCase("--name", "write --name=VALUE", "--name=VALUE")]
     [TestCase("--heartbeat-interval 0", "such as 100ms", "--heartbeat-interval 100")]

@@ -63,4 +63,52 @@ internal sealed class NodeTests : BrowserTest
             await Expect(View).ToContainTextAsync(text);
         }
     }
+
+    [Test]
+    public async Task A_member_counts_its_observers_and_an_observer_calls_no_member_down()
+    {
+        using ProcessCluster node = new(["east1@east"]);
+        await node.StartAsync();
+        MemberProcess member = node.Members[0];
+        string url = $"http://127.0.0.1:{FreePorts.Take()}";
+        using WatchedProcess observer = NodeProgram.Serve(
+            node.Root,
+            [
+                "--observer",
+                "--seeds",
+                member.PeerUrl,
+                "--listen-client-urls",
+                url,
+                "--data-dir",
+                "observers",
+                "--initial-cluster-token",
+                ProcessCluster.Token,
+                "--exit-with-stdin",
+            ]
+        );
+        await observer.WaitUntilReadyAsync();
+        using Calls gateway = new(member.ClientUrl);
+        (await gateway.SendAsync(HttpMethod.Post, "/v3/kv/put", """{"key":"aw==","value":"dg=="}""")).Dispose();
+
+        await Tab.GotoAsync(member.ClientUrl + "/loom");
+        await Expect(View).ToContainTextAsync("in 1 datacenter; 1 observer");
+
+        await Tab.GotoAsync(url + "/loom");
+        await Expect(View).ToContainTextAsync("east1 feeds this observer.");
+        await Expect(Rows("Members in east")).ToContainTextAsync("not asked");
+        await Expect(Link("east1")).ToHaveAttributeAsync("href", member.ClientUrl + "/loom");
+        foreach (
+            (string view, string text) in ((string, string)[])
+                [
+                    ("Jobs", "There is no queue."),
+                    ("Locks", "No lock is held."),
+                    ("Keys", "1 key"),
+                    ("Members", "Client URLs"),
+                ]
+        )
+        {
+            await Link(view).ClickAsync();
+            await Expect(View).ToContainTextAsync(text);
+        }
+    }
 }

@@ -101,7 +101,7 @@ function onFrame(frame) {
 }
 
 function showGone(why) {
-  const { self, time } = cluster.now ?? {};
+  const { self, observer, time } = cluster.now ?? {};
   const others = otherPages();
   document.body.classList.toggle("stale", why != null);
   patch(
@@ -109,7 +109,7 @@ function showGone(why) {
     why != null &&
       note(
         "bad",
-        h("b", `${self?.name ?? "The member"}, which serves this page, does not respond. `),
+        h("b", `${observer ? "The observer" : (self?.name ?? "The member")}, which serves this page, does not respond. `),
         `${why} ${time ? `You see the state of ${clock(time)}.` : ""} The page keeps trying.`,
         others.length > 0 && [" Or open another member:", others],
       ),

@@ -9,6 +9,7 @@ const STATES = {
   CutOff: ["cut off", "warn"],
   Trouble: ["in trouble", "bad"],
   Unheard: ["down", "bad"],
+  NotAsked: ["not asked", "plain"],
 };
 
 /** now: the newest picture, or null. past: one point a second for the charts. */
@@ -35,7 +36,7 @@ export function take(frame) {
   const datacenters = [...Map.groupBy(members, (member) => member.datacenter)]
     .sort(([a], [b]) => a.localeCompare(b))
     .map(([name, inside]) => ({ name, members: inside, tone: toneOf(inside), load: sum(inside) }));
-  const self = members.find((member) => member.id === frame.self);
+  const self = frame.observer ? { name: "an observer" } : members.find((member) => member.id === frame.self);
   const time = Date.now();
   cluster.now = { ...frame, time, self, leader, members, datacenters, load: sum(members) };
   cluster.now.verdict = verdictOf(cluster.now);

@@ -44,8 +44,9 @@ export const overview = () => ({
 
 export const stateBadge = (member) => badge(member.tone, member.state);
 export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);
+const observersOf = (members) => members.reduce((all, { pulse }) => all + (pulse?.observers ?? 0), 0);
 
-function verdict({ verdict: { tone, headline, details }, members, alarms, leader }) {
+function verdict({ verdict: { tone, headline, details }, members, alarms, leader, observer }) {
   const nameOf = (id) => members.find((member) => member.id === id)?.name;
   const { autopilot, autopilotIdle } = leader?.pulse ?? {};
   const findings = [
@@ -66,7 +67,8 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
       "div",
       h("h1", headline),
       details ? h("p", details) : null,
-      !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
+      observer ? h("p", "Only the page of a member shows the health of the members.", otherPages()) : null,
+      !observer && !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
       tone !== "good" && autopilot && autopilotIdle === false ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
       members.flatMap(({ name, warnings }) => warnings.map((text) => note("warn", `${name}: ${text}`))),
@@ -74,7 +76,7 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
   );
 }
 
-function tiles({ members, leader, term, load, size: used, quota, keys, revision, datacenters }) {
+function tiles({ members, leader, term, load, size: used, quota, keys, revision, datacenters, observer }) {
   const tile = (label, value, ...more) => h("div.card", h("dt", label), h("dd", h("strong", value), h("span", more)));
   const unwell = [
     ...Map.groupBy(
@@ -83,17 +85,24 @@ function tiles({ members, leader, term, load, size: used, quota, keys, revision,
     ),
   ];
   const well = members.filter(({ tone }) => tone === "good").length;
+  const [failures, slowest] = observer
+    ? ["not asked", "not asked"]
+    : [
+        load?.failed ? `${rate(load.failed)} a second fail` : "none fail",
+        load?.p99 ? `median; p99 ${millis(load.p99)}` : "no writes now",
+      ];
   return h(
     "dl.tiles",
     tile(
-      "Members up",
-      `${well} of ${members.length}`,
+      observer ? "Members" : "Members up",
+      observer ? count(members.length) : `${well} of ${members.length}`,
       unwell.map(([state, some]) => `${some.length} ${state}`).join(", ") ||
         `in ${plural(datacenters.length, "datacenter")}`,
+      observersOf(members) > 0 ? `; ${plural(observersOf(members), "observer")}` : "",
     ),
     tile("Leader", leader?.name ?? "unknown", leader ? `in ${leader.datacenter}, term ${term}` : `term ${term}`),
-    tile("Writes a second", rate(load?.writes), load?.failed ? `${rate(load.failed)} a second fail` : "none fail"),
-    tile("Commit latency", millis(load?.median), load?.p99 ? `median; p99 ${millis(load.p99)}` : "no writes now"),
+    tile("Writes a second", rate(load?.writes), failures),
+    tile("Commit latency", millis(load?.median), slowest),
     tile("Keys", count(keys), `revision ${count(revision)}`),
     tile(
       "Data",
@@ -114,13 +123,14 @@ function datacenter({ name, members, tone }) {
     ["Role", roleBadge],
     ["State", stateBadge],
     ["Lag", (member) => count(member.lag), "number"],
+    ...(observersOf(members) > 0 ? [["Observers", ({ pulse }) => count(pulse?.observers), "number"]] : []),
     ...(members[0].jobs != null ? [["Jobs", (member) => count(member.jobs), "number"]] : []),
   ];
   return h(
     `section.card.datacenter.${tone}`,
     h("h2", name),
     table(`Members in ${name}`, columns, members),
-    cluster.now.readLeases ? h("p.foot", readLeases(members)) : null,
+    cluster.now.readLeases && !cluster.now.observer ? h("p.foot", readLeases(members)) : null,
   );
 }
 

@@ -191,10 +191,8 @@ internal static class EtcdError
                 NotEnoughStarted
             ),
             MembershipRefusal.TooManyMembers => (StatusCode.ResourceExhausted, ""),
-            MembershipRefusal.OldMember or MembershipRefusal.QuorumInOneDatacenter => (
-                StatusCode.FailedPrecondition,
-                ""
-            ),
+            MembershipRefusal.OldMember or MembershipRefusal.AskedObserver or MembershipRefusal.QuorumInOneDatacenter =>
+                (StatusCode.FailedPrecondition, ""),
             _ => (StatusCode.InvalidArgument, ""),
         };
 

@@ -24,13 +24,14 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     private Visit[] followed = [];
     private Visit? gatherer;
 
-    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is too old.</exception>
+    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller, is too old or is an observer.</exception>
     public async Task<Observations> ObserveAsync()
     {
         ClusterReport? cluster = await GatherAsync(visits, null);
         if (cluster is not null && !HasLeader(cluster))
         {
             // These members may be the ones that are cut off. Only the others can say whether they work.
+            // An observer has no facts of members at all.
             NodeClient asked = gatherer!.Client;
             followed =
             [
@@ -41,6 +42,12 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
                     .Select(url => new Visit(asked.Only(url, wait))),
             ];
             cluster = await GatherAsync(followed, cluster);
+        }
+
+        if (cluster is { IsOfObserver: true })
+        {
+            throw followed.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal
+                ?? CommandException.OnlyObserver("it cannot examine members");
         }
 
         return cluster is null && visits.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal is { } refusal
@@ -88,7 +95,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
             )
             {
                 // A member with a leader knows who the members are now.
-                bool knowsMore = cluster is null || (HasLeader(more) && !HasLeader(cluster));
+                bool knowsMore = cluster is null or { IsOfObserver: true } || (HasLeader(more) && !HasLeader(cluster));
                 gatherer = knowsMore ? visit : gatherer;
                 cluster = knowsMore ? Join(more, cluster ?? more) : Join(cluster!, more);
             }

@@ -161,6 +161,11 @@ internal static class StatusCommand
             session.Data.Line(line);
         }
 
+        if (ObserverLine.Of(survey.Responses) is { } observers)
+        {
+            session.Data.Line(observers);
+        }
+
         if (UpgradeLine.Of(newest, survey.Responses) is { } upgrade)
         {
             session.Data.Line(upgrade);
@@ -213,6 +218,7 @@ internal static class StatusCommand
             newest.QuotaBytes,
             survey.Responses.Select(own => own.FeatureLevel).DefaultIfEmpty().Max(),
             newest.ReadLeaseMilliseconds,
+            survey.Responses.Sum(own => own.Observers),
             newest.Alarms.Select(alarm => new AlarmOutput(alarm.Kind, $"{alarm.MemberId:x}", NameOf(alarm.MemberId))),
             members
         );
@@ -247,6 +253,7 @@ internal static class StatusCommand
             ReadLeaseLines.Holds(row, survey),
             own?.LocalReads,
             own?.LeaderReads,
+            own?.Observers,
             seen is { RttMilliseconds: > 0 } ? Math.Round(seen.RttMilliseconds, 3) : null,
             UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version ? version : null,
             unreached is null ? null : new NamedValues(unreached.Select(m => (m.Name, JsonValue.Create(m.Trouble)))),

@@ -18,6 +18,7 @@ internal sealed record StatusOutput(
     long QuotaBytes,
     long FeatureLevel,
     long ReadLeaseMilliseconds,
+    int Observers,
     IEnumerable<AlarmOutput> Alarms,
     IEnumerable<MemberStatusOutput> Members
 ) : IJsonOutput;
@@ -53,6 +54,7 @@ internal sealed record MemberStatusOutput(
     bool HoldsReadLease,
     long? LocalReadsLastMinute,
     long? LeaderReadsLastMinute,
+    int? Observers,
     double? RttMilliseconds,
     int? ProtocolVersion,
     NamedValues? NoConnectionWith,

@@ -54,7 +54,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
     {
         ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
         StatusRow[] rows = await CallAllAsync(first, [new(new() { Id = first.MemberId }, first)], session);
-        ClusterStatusResponse newest = NewestOf(rows, first);
+        ClusterStatusResponse newest = NewestOf(rows, first.IsObserver ? AnyMember(rows, first) : first);
         if (newest != first)
         {
             // The first one may be cut off: then it does not know who votes now, and who is missing.
@@ -110,6 +110,16 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
                         ? new StatusRow(member, known.Own)
                         : new StatusRow(member, await StatusCommand.OwnAsync(member, told, session))
                 )
+        );
+
+    /// <summary>An observer says who the members are. Only a member knows how they are.</summary>
+    private static ClusterStatusResponse AnyMember(StatusRow[] rows, ClusterStatusResponse observer) =>
+        rows.Select(row => row.Own).FirstOrDefault(own => own is not null)
+        ?? throw CommandException.OnlyObserver(
+            observer.Members.FirstOrDefault(member => member.Id == observer.SourceId) is { } source
+                ? $"{source.Name} feeds it"
+            : observer.FormationProblem.Length > 0 ? observer.FormationProblem.TrimEnd('.')
+            : "no member feeds it"
         );
 
     /// <summary>The newest term's leader: members that were cut off may still name an older one.</summary>
