@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Bench.Baseline;
 using Loom.Bench.Cluster;
+using Loom.Bench.Fleet;
 using Loom.Bench.Hostile;
 using Loom.Bench.Jobs;
 using Loom.Bench.KillTest;
@@ -186,6 +187,14 @@ internal static class Program
                 root,
                 new Option<int>("--leases") { DefaultValueFactory = _ => 100_000 },
                 (leases, o, r, token) => LeaseExpiryRun.RunAsync(leases, r, Output(o, "leases"), commandLine, token)
+            ),
+            Simple(
+                "fleet",
+                "what observers cost beside standbys, how soon they are ready, and Loom.Client beside dotnet-etcd",
+                output,
+                root,
+                new Option<string>("--parts") { DefaultValueFactory = _ => "cost,start,failover,client" },
+                (parts, o, r, token) => FleetRun.RunAsync(parts.Split(','), r, Output(o, "fleet"), commandLine, token)
             ),
             Streams(commandLine, output, root),
             Hostile(commandLine, output, root),

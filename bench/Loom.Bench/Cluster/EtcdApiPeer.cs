@@ -31,6 +31,8 @@ internal abstract class EtcdApiPeer(string root) : IPeer
 
     public IReadOnlyList<string> Endpoints => [.. clientPorts.Select(p => $"http://127.0.0.1:{p}")];
 
+    public IReadOnlyList<string> PeerUrls => [.. peerPorts.Select(p => $"http://127.0.0.1:{p}")];
+
     /// <summary>The members at which clients enter; null: all.</summary>
     public int[]? Entrances
     {
@@ -112,7 +114,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
         }
     }
 
-    private string LogOf(int index) =>
+    public string LogOf(int index) =>
         Path.Combine(root, string.Create(CultureInfo.InvariantCulture, $"n{index + 1}.log"));
 
     public string DirectoryOf(int index) =>

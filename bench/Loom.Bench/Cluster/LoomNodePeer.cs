@@ -10,8 +10,8 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
 {
     private static readonly string[] Datacenters = ["east", "west", "south"];
 
-    /// <summary>Each datacenter has a standby beside its voter.</summary>
-    public bool WithStandbys { get; init; }
+    /// <summary>How many standbys there are beside the three voters, in the datacenters by turns.</summary>
+    public int Standbys { get; init; }
 
     /// <summary>The build that runs; null: today's.</summary>
     public string? Program { get; init; }
@@ -24,7 +24,7 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
 
     public override string Name => Title;
 
-    protected override int Count => WithStandbys ? 2 * Datacenters.Length : Datacenters.Length;
+    protected override int Count => Datacenters.Length + Standbys;
 
     public static string DatacenterOf(int index) => Datacenters[index % Datacenters.Length];
 

@@ -28,7 +28,7 @@ internal static class ToleranceRun
         List<Trial> results = [];
         for (int number = 1; number <= trials; number++)
         {
-            await using LoomNodePeer peer = new(Path.Combine(root, $"loom-{number}")) { WithStandbys = true };
+            await using LoomNodePeer peer = new(Path.Combine(root, $"loom-{number}")) { Standbys = 3 };
             await peer.StartAsync(token);
             Trial trial = await TrialAsync(peer, token);
             Console.Error.WriteLine($"trial {number}: {trial}");
