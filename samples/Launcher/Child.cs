@@ -45,6 +45,13 @@ internal sealed class Child : IDisposable
         process.WaitForExit(TimeSpan.FromSeconds(30));
     }
 
+    public async Task StopAsync()
+    {
+        wasKilled = true;
+        using Process signal = Process.Start("sh", ["-c", $"kill {process.Id}"]);
+        await process.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(60));
+    }
+
     public void Dispose()
     {
         Kill();

@@ -80,7 +80,8 @@ public sealed partial class Fleet
             ? result.Body
             : throw new SampleFailedException($"{url} answered {(int)result.Status} {result.Body}");
 
-    private async Task UntilAsync(Func<string> what, Func<Task<bool>> holds)
+    /// <summary>Waits until a condition holds. The text completes "waited in vain for".</summary>
+    public async Task UntilAsync(Func<string> what, Func<Task<bool>> holds)
     {
         Stopwatch waited = Stopwatch.StartNew();
         while (!await holds())

@@ -28,11 +28,41 @@ public sealed partial class Fleet : IDisposable
     }
 
     /// <summary>Starts one server on the data that it has, and waits until its <c>/readyz</c> answers with 200.</summary>
-    public async Task StartAsync(Server server)
+    public Task StartAsync(Server server) =>
+        StartAsync(
+            server,
+            new()
+            {
+                ["Loom:Name"] = server.Name,
+                ["Loom:InitialCluster"] = string.Join(',', Servers.Select(each => $"{each}@{each}={each.PeerUrl}")),
+                ["Kestrel:Endpoints:Loom:Url"] = server.LoomUrl,
+            }
+        );
+
+    /// <summary>Starts an observer with a random name and an empty directory, and waits until it is ready.</summary>
+    public async Task<Server> StartObserverAsync(string datacenter)
     {
+        Server server = new($"web-{Guid.NewGuid().ToString()[..5]}");
+        await StartAsync(
+            server,
+            new()
+            {
+                ["Loom:Seeds"] = string.Join(',', Servers.Select(each => each.PeerUrl)),
+                ["Loom:Datacenter"] = datacenter,
+            }
+        );
+        return server;
+    }
+
+    /// <summary>The settings are what appsettings.json would hold on a real server.</summary>
+    private async Task StartAsync(Server server, Dictionary<string, string> own)
+    {
+        own["Loom:DataDirectory"] = DirectoryOf(server);
+        own["Kestrel:Endpoints:Http:Url"] = server.Url;
+        own["Logging:LogLevel:Microsoft.AspNetCore"] = "Warning";
         string program = Assembly.GetEntryAssembly()!.Location;
         string dotnet = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
-        ProcessStartInfo start = new(dotnet, [program, .. SettingsOf(server).Select(s => $"--{s.Key}={s.Value}")])
+        ProcessStartInfo start = new(dotnet, [program, .. Settings.Concat(own).Select(s => $"--{s.Key}={s.Value}")])
         {
             WorkingDirectory = AppContext.BaseDirectory,
             Environment = { [Launcher.ServerVariable] = "1" },
@@ -73,18 +103,6 @@ public sealed partial class Fleet : IDisposable
             return string.Concat(children.Select(child => $"--- the last lines of {child.Name}\n{child.Output}\n"));
         }
     }
-
-    /// <summary>What appsettings.json would hold on a real server.</summary>
-    private Dictionary<string, string> SettingsOf(Server server) =>
-        new(Settings)
-        {
-            ["Loom:Name"] = server.Name,
-            ["Loom:DataDirectory"] = DirectoryOf(server),
-            ["Loom:InitialCluster"] = string.Join(',', Servers.Select(each => $"{each}@{each}={each.PeerUrl}")),
-            ["Kestrel:Endpoints:Http:Url"] = server.Url,
-            ["Kestrel:Endpoints:Loom:Url"] = server.LoomUrl,
-            ["Logging:LogLevel:Microsoft.AspNetCore"] = "Warning",
-        };
 
     private Child Run(string name, ProcessStartInfo start)
     {

@@ -25,6 +25,9 @@ public sealed class Server(string name)
     /// <summary>Ends the process as <c>kill -9</c> does.</summary>
     public void Kill() => Process?.Kill();
 
+    /// <summary>Sends SIGTERM, as a deployment does, and waits until the process has ended.</summary>
+    public Task StopAsync() => Process?.StopAsync() ?? Task.CompletedTask;
+
     /// <summary>The name.</summary>
     public override string ToString() => Name;
 }

@@ -3,17 +3,6 @@ namespace Loom.Samples;
 /// <summary>The load balancer in front of the shop.</summary>
 internal static class Haproxy
 {
-    /// <summary>The path of the program. Debian puts it in /usr/sbin, which is not on the PATH of most users.</summary>
-    public static string Find() =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "")
-            .Split(Path.PathSeparator)
-            .Append("/usr/sbin")
-            .Select(folder => Path.Combine(folder, "haproxy"))
-            .FirstOrDefault(File.Exists)
-        ?? throw new SampleFailedException(
-            "This sample needs HAProxy, and found none. Install it: apt-get install haproxy, or brew install haproxy."
-        );
-
     /// <summary>Starts the balancer, and returns its URL.</summary>
     public static string Start(string program, Fleet fleet)
     {

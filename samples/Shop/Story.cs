@@ -15,7 +15,7 @@ internal static class Story
 
     public static async Task TellAsync(Fleet fleet)
     {
-        string haproxy = Haproxy.Find();
+        string haproxy = Programs.Haproxy();
         await fleet.StartAsync();
         string shop = Haproxy.Start(haproxy, fleet);
         await fleet.PutAsync($"{shop}/stock/apple", new Stock(Apples));
