@@ -17,6 +17,7 @@ public sealed class JobWorker : IAsyncDisposable
     private const int WidestChoice = 256;
 
     private const int HooksAtOnce = 64;
+    private static readonly TimeSpan HookStopTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Claimer claimer;
     private readonly Task background;
@@ -44,7 +45,7 @@ public sealed class JobWorker : IAsyncDisposable
             options,
             new QueueView(store, queue, options.Kinds),
             new WorkerLease(store, options),
-            new RunningHooks(HooksAtOnce, stop.Token),
+            new RunningHooks(HooksAtOnce, HookStopTimeout, stop.Token),
             options.LoggerFactory?.CreateLogger(JobEvents.Category) ?? NullLogger.Instance
         );
         claimer = new Claimer(Parts);
@@ -69,7 +70,7 @@ public sealed class JobWorker : IAsyncDisposable
     public async ValueTask<JobClaim> ClaimAsync(CancellationToken cancellationToken = default) =>
         (await ClaimWithAsync(null, cancellationToken).ConfigureAwait(false))[0];
 
-    /// <inheritdoc/>
+    /// <summary>Stops claiming, and gives the worker's lease back. It waits 10 s at most for calls of <c>OnDead</c>.</summary>
     public async ValueTask DisposeAsync()
     {
         watched?.Dispose();
