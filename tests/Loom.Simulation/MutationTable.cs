@@ -31,7 +31,10 @@ internal static partial class MutationTable
     public static IReadOnlyList<string> InSources()
     {
         SortedSet<string> names = new(StringComparer.Ordinal);
-        foreach (string folder in (string[])["src/Loom.Raft", "src/Loom.Store", "tests/Loom.Simulation/Cluster"])
+        foreach (
+            string folder in (string[])
+                ["src/Loom.Raft", "src/Loom.Store", "tests/Loom.Simulation/Cluster", "tests/Loom.Simulation/Observers"]
+        )
         {
             foreach (
                 string file in Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs", SearchOption.AllDirectories)
@@ -140,7 +143,8 @@ internal static partial class MutationTable
     }
 
     private static ulong FirstSeedFor(string mutation) =>
-        mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
+        mutation.StartsWith('O') ? Swarm.FirstWithObservers
+        : mutation.StartsWith('G') ? Swarm.FirstWithReadLeases
         : mutation.StartsWith("E13-", StringComparison.Ordinal) ? Swarm.FirstWithGoalChanges
         : mutation.StartsWith("E9-", StringComparison.Ordinal)
         || mutation is "R1-by-commit-index" or "R1-any-sender-confirms"

@@ -2,12 +2,13 @@ using System.Diagnostics;
 using System.Globalization;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
+using Loom.Simulation.Observers;
 
 namespace Loom.Simulation;
 
 /// <summary>
 /// The long runs. <c>--seeds N [--from S] [--step D] [--threads T] [--emit-hash]</c>, <c>--seed S [--verbose] [--mutation
-/// NAME]</c>, <c>--mutations [--only TEXT] [--limit SEEDS] [--from S] [--step D] [--threads T]</c>.
+/// NAME]</c>, <c>--seed S --observers N</c>, <c>--mutations [--only TEXT] [--limit SEEDS] [--from S] [--step D] [--threads T]</c>.
 /// </summary>
 internal static class Program
 {
@@ -33,6 +34,15 @@ internal static class Program
             );
         }
 
+        if (Option("--observers") is not null)
+        {
+            return RunFleet(
+                Number("--seed", Swarm.FirstWithObservers),
+                (int)Number("--observers", 0),
+                Has("--verbose")
+            );
+        }
+
         if (Option("--seed") is not null)
         {
             return RunOne(Number("--seed", 0), Option("--mutation"), Has("--verbose"));
@@ -44,7 +54,7 @@ internal static class Program
         }
 
         Console.Error.WriteLine(
-            "usage: --seeds N [--from S] [--step D] [--threads T] [--emit-hash] | --seed S [--verbose] [--mutation NAME] | --mutations [--only TEXT] [--limit SEEDS] [--from S] [--step D] [--threads T]"
+            "usage: --seeds N [--from S] [--step D] [--threads T] [--emit-hash] | --seed S [--verbose] [--mutation NAME] | --seed S --observers N | --mutations [--only TEXT] [--limit SEEDS] [--from S] [--step D] [--threads T]"
         );
         return 2;
     }
@@ -62,6 +72,28 @@ internal static class Program
             Console.WriteLine(Describe(report));
         }
 
+        return report.Failure is null ? 0 : 1;
+    }
+
+    private static int RunFleet(ulong seed, int observers, bool verbose)
+    {
+        if (seed < Swarm.FirstWithObservers)
+        {
+            Console.Error.WriteLine($"Seed {seed} has no observers. Take a seed from {Swarm.FirstWithObservers} on.");
+            return 2;
+        }
+
+        Stopwatch watch = Stopwatch.StartNew();
+        SeedReport report = Simulation.Run(seed, verbose ? Console.Out : null, observers) with
+        {
+            Seconds = watch.Elapsed.TotalSeconds,
+        };
+        if (report.Failure is not null)
+        {
+            Console.WriteLine($"{Describe(report).TrimEnd()} --observers {observers}");
+        }
+
+        Console.Write(Summary([report], report.Seconds));
         return report.Failure is null ? 0 : 1;
     }
 
@@ -114,6 +146,7 @@ internal static class Program
             total.Add(report.Coverage);
         }
 
+        ObserverCoverage fed = total.Observers;
         double simulated = reports.Sum(r => r.SimulatedSeconds);
         return $"""
             seeds                        {reports.Length} ({reports[0].Seed} to {reports[
@@ -149,6 +182,10 @@ internal static class Program
             states from another member   {total.Installed} (transfers resumed {total.Resumed}, switches made up for {total.Finished}, of members without a state {total.StatesLost})
             leases ended by time         {total.LeasesEnded} (asked for too early, and spared: {total.LeasesSpared})
             reads by a read lease        {total.LeaseReads} at once, {total.LeaseWaits} after a wait
+            observers                    {fed.Joined} (paused {fed.Hung}, stopped by a wrong state {fed.WrongStates})
+            calls through observers      {fed.Calls} acknowledged, {fed.FencedWrites} fenced writes, {fed.LeaseRounds} rounds by a read lease
+            sources lost                 {fed.SourcesLost} (tail overrun {fed.Overruns}, source jumped {fed.SourceJumps}, removed {fed.SourceRemoved}; next one behind {fed.SourceBehind})
+            snapshots of observers       {fed.Snapshots} from {fed.Captures} captures (in place of a state {fed.LaterSnapshots})
             slowest seed                 {reports.MaxBy(r => r.Seconds)!.Seed}: {reports.Max(r => r.Seconds):F1} s
 
             """;

@@ -23,16 +23,19 @@ internal sealed class Simulation
     private readonly SimRandom random;
     private (int Decided, int Undecided) search;
 
-    private Simulation(ulong seed, TextWriter? verbose)
+    private Simulation(ulong seed, TextWriter? verbose, int fleet)
     {
         this.seed = seed;
-        cluster = new SimCluster(seed, verbose);
+        cluster = new SimCluster(seed, verbose, fleet);
         random = new SimRandom(seed).Split("phases");
     }
 
-    public static SeedReport Run(ulong seed, TextWriter? verbose = null)
+    /// <param name="seed">Decides everything.</param>
+    /// <param name="verbose">Gets the trace.</param>
+    /// <param name="fleet">Observers in place of the few that the seed draws; 0: those.</param>
+    public static SeedReport Run(ulong seed, TextWriter? verbose = null, int fleet = 0)
     {
-        Simulation simulation = new(seed, verbose);
+        Simulation simulation = new(seed, verbose, fleet);
         SimulationFailure? failure = null;
         try
         {
@@ -67,6 +70,7 @@ internal sealed class Simulation
         }
 
         cluster.Leases.Start();
+        cluster.Observers.Start();
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Nemesis.Start);
         cluster.Scheduler.After(3 * swarm.ElectionTimeout, cluster.Changes.Start);
         cluster.Scheduler.RunUntil(swarm.SafetyPhase);
@@ -86,6 +90,7 @@ internal sealed class Simulation
             {
                 CutOff([.. cluster.Members.Where(m => !core.Contains(m))], core);
                 Demand(core, "the core");
+                cluster.Observers.Demand("the core");
             }
         }
 
@@ -101,6 +106,7 @@ internal sealed class Simulation
             DemandWhole();
         }
 
+        cluster.Observers.Demand("everybody");
         Demand(Present(), "everybody");
         Settlement settlement = new(cluster);
         if (settlement.IsExpected)
@@ -373,13 +379,14 @@ internal sealed class Simulation
                 && m.Applied == members[0].Applied
                 && m.ApplyHash == members[0].ApplyHash
                 && (!cluster.WorkloadEnded || m.Applied == cluster.Checker.HighestCommit)
-            );
+            )
+            && cluster.Observers.HaveCaughtUp();
         if (cluster.WorkloadEnded && !cluster.Scheduler.RunUntil(cluster.Scheduler.Now + bound, Converged))
         {
             throw new SimulationFailure(
                 "no-liveness",
                 $"{whom} did not converge within {bound / Ns.Second} s: applied {string.Join(", ", members.Select(m => $"n{m.Number}:{(m.IsUp ? m.Applied : -1)}"))} of {cluster.Checker.HighestCommit}, "
-                    + $"{cluster.Clients.Count(c => !c.IsIdle)} clients wait"
+                    + $"{cluster.Clients.Count(c => !c.IsIdle)} clients wait{cluster.Observers.Behind()}"
             );
         }
     }
@@ -403,6 +410,7 @@ internal sealed class Simulation
             member.Process.Machine.FinishWatches();
         }
 
+        cluster.Observers.CheckStates(witness);
         cluster.Watches.CheckHistory(revisions);
         search = SearchChecker.Check(cluster.History.Operations, SearchSteps);
     }
@@ -442,6 +450,7 @@ internal sealed class Simulation
             cluster.ApplyLog.Leases.Ended,
             cluster.ApplyLog.Leases.TooEarly
         );
+        cluster.Coverage.Observers.FencedWrites = cluster.ApplyLog.Leases.Fenced;
         return new()
         {
             Seed = seed,

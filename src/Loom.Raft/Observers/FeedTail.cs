@@ -47,6 +47,12 @@ internal sealed class FeedTail
     {
         lock (gate)
         {
+#if LOOM_MUTATIONS
+            if (Diagnostics.Mutations.On("O1-tail-outlives-snapshot") && lastIndex > 0)
+            {
+                return;
+            }
+#endif
             batches.Clear();
             (first, bytes, baseIndex, lastIndex) = (0, 0, index, index);
         }
@@ -81,6 +87,12 @@ internal sealed class FeedTail
         UInt128 hash = 0;
         lock (gate)
         {
+#if LOOM_MUTATIONS
+            if (Diagnostics.Mutations.On("O1-tail-skips-dropped-entries"))
+            {
+                index = Math.Max(index, baseIndex);
+            }
+#endif
             if (index < baseIndex)
             {
                 return null;

@@ -49,6 +49,9 @@ internal sealed class ObserverCore
     /// <summary>The state differed from the source's at this index, and must serve no read. 0: it has not.</summary>
     public long DivergedAt { get; private set; }
 
+    /// <inheritdoc cref="Proposer.Unsettled"/>
+    public long Unsettled => proposer.Unsettled;
+
     private long NoQuorumAt =>
         Source.IsNone ? lostAt + (TimeoutsWithoutSource * options.ElectionTimeout) : long.MaxValue;
 
@@ -177,6 +180,13 @@ internal sealed class ObserverCore
 
                 break;
             case ReadIndexReceived e:
+#if LOOM_MUTATIONS
+                if (Diagnostics.Mutations.On("O4-no-wait-for-own-apply"))
+                {
+                    reads.OnResponse(now, e.Response, view.Applied);
+                    break;
+                }
+#endif
                 reads.OnResponse(now, e.Response, Fed.State.Index);
                 break;
             case BatchApplied e:
@@ -203,6 +213,12 @@ internal sealed class ObserverCore
 
     private void OnSource(long now, MemberId source)
     {
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("O3-new-session-for-new-source"))
+        {
+            proposer.RestartSession();
+        }
+#endif
         proposer.OnDisconnected(Source);
         (Source, lostAt, effects.StatusChanged) = (source, now, true);
         if (!source.IsNone)
@@ -282,6 +298,12 @@ internal sealed class ObserverCore
         }
 
         Round = Source.IsNone ? 0 : reads.NextRound(now);
+#if LOOM_MUTATIONS
+        if (Diagnostics.Mutations.On("O4-read-without-barrier") && Round != 0)
+        {
+            reads.OnResponse(now, new ReadResponse(Round, view.Applied), Fed.State.Index);
+        }
+#endif
         effects.NextWake = Math.Min(Math.Min(proposer.SweepAt, reads.SweepAt), noQuorum ? long.MaxValue : NoQuorumAt);
     }
 

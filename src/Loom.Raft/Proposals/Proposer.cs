@@ -304,6 +304,11 @@ internal sealed class Proposer
         }
     }
 
+#if LOOM_MUTATIONS
+    /// <summary>Breaks O3: all unsettled writes begin again under new sequences.</summary>
+    public void RestartSession() => unsettled.RestartSession();
+#endif
+
     /// <summary>Something was sent: its silence must be noticed.</summary>
     public void NoticeSent(long now) => SweepAt = Math.Min(SweepAt, now + forwarder.ResendAfter);
 

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Simulation.Engine;
+using Loom.Simulation.Observers;
 using Loom.Store;
 using Loom.Store.Commands;
 
@@ -15,6 +16,7 @@ internal sealed class LeaseChecker
 {
     private readonly SortedDictionary<long, (long Seconds, long Due)> leases = [];
     private readonly SortedDictionary<string, long> keys = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<long, string> claims = [];
     private long revision = 1;
 
     /// <summary>Revisions that no client's operation made.</summary>
@@ -24,6 +26,9 @@ internal sealed class LeaseChecker
     public long Ended { get; private set; }
 
     public long TooEarly { get; private set; }
+
+    /// <summary>Writes that passed the fence of a lock.</summary>
+    public long Fenced { get; private set; }
 
     /// <summary>An entry is applied for the first time, in the order of the log.</summary>
     public void Applied(CommittedEntry entry, in Outcome outcome)
@@ -47,6 +52,8 @@ internal sealed class LeaseChecker
             LeaseRenewCommand renew => Renew(renew.Ids, entry.ClusterTime),
             LeaseExpireCommand expire => Expire(expire.Term == entry.Term ? expire.Ids : [], entry.ClusterTime),
             PutCommand { Put.Lease: not 0 } put => Put(put.Put),
+            TransactionCommand { Transaction.Compares: [{ Range.Start.Span: [(byte)LockUser.Queue, ..] } fence] } =>
+                Fence(fence.Number),
             _ => null,
         };
         if (expected is { } wanted && wanted != outcome)
@@ -78,7 +85,30 @@ internal sealed class LeaseChecker
         }
 
         keys[Convert.ToHexString(put.Key.Span)] = put.Lease;
+        if (put.Key.Span[0] == LockUser.Queue)
+        {
+            claims[revision + 1] = Convert.ToHexString(put.Key.Span);
+        }
+
         return new Outcome(0, 0, revision + 1, 0);
+    }
+
+    /// <summary>F1: a write passes while its claim stands, and then no older claim may stand.</summary>
+    private Outcome Fence(long claim)
+    {
+        long[] standing = [.. claims.Where(one => keys.ContainsKey(one.Value)).Select(one => one.Key)];
+        if (!standing.Contains(claim))
+        {
+            return new Outcome(0, 0, revision, 0);
+        }
+
+        Fenced++;
+        return standing[0] == claim
+            ? new Outcome(0, 1, revision + 1, 0)
+            : throw new SimulationFailure(
+                "two-holders",
+                $"the claim {claim} writes while the claim {standing[0]} holds the lock"
+            );
     }
 
     private Outcome Renew(IReadOnlyList<long> ids, long time)

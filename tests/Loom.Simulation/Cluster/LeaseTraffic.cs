@@ -6,7 +6,7 @@ using Loom.Store.Commands;
 namespace Loom.Simulation.Cluster;
 
 /// <summary>
-/// Leases of a few ids, through any member: granted, renewed, revoked, and keys put with them. And anybody says at any
+/// Leases of a few ids, through any member or observer: granted, renewed, revoked, and keys put with them. And anybody says at any
 /// time that they shall end: a leader that was deposed, one that believes in another time.
 /// Nobody waits for responses: what the entries do is checked where they are applied.
 /// </summary>
@@ -30,8 +30,11 @@ internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)
             return;
         }
 
-        SimMember member = random.Pick(cluster.Members);
-        if (member.IsUp)
+        ISimReplica? member =
+            cluster.Swarm.Observers.Count > 0 && random.Chance(0.5)
+                ? cluster.Observers.For(0, random)
+                : random.Pick(cluster.Members);
+        if (member is { IsUp: true })
         {
             member
                 .Propose(
@@ -49,7 +52,7 @@ internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)
     private long Pause() =>
         random.Tail(cluster.Network.Calm ? 4 * cluster.Swarm.ElectionTimeout : cluster.Swarm.LeaseEvery);
 
-    private Command Draw(SimMember member) =>
+    private Command Draw(ISimReplica member) =>
         random.Below(20) switch
         {
             < 5 => new LeaseGrantCommand(Id(), 1),
@@ -58,7 +61,7 @@ internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)
             < 13 => new PutCommand(
                 new PutOperation(Encoding.ASCII.GetBytes($"L{random.Below(Keys)}"), default) { Lease = Id() }
             ),
-            _ => new LeaseExpireCommand(member.Process.Core.Term, Ids()),
+            _ => new LeaseExpireCommand(member.Term, Ids()),
         };
 
     private long Id() => random.Between(1, Leases);

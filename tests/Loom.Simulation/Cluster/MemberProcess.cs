@@ -6,6 +6,7 @@ using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Sessions;
 using Loom.Simulation.Engine;
+using Loom.Simulation.Observers;
 using Loom.Testing.Disk;
 
 namespace Loom.Simulation.Cluster;
@@ -118,6 +119,8 @@ internal sealed class MemberProcess
                 : null;
         Greeting = cluster.Swarm.MoveEvery > 0 ? new Greeting(member, this, recovered) : null;
         maintenance = new LeaderTasks(member, this);
+        Feed = cluster.Swarm.Observers.Count > 0 ? new SimSource(member, this, random.Split("feed")) : null;
+        Feed?.Tail.Restart(opened.Index);
     }
 
     /// <summary>
@@ -160,6 +163,9 @@ internal sealed class MemberProcess
     /// <summary>Null: this seed has no autopilot.</summary>
     public VoteMoves? Votes { get; }
 
+    /// <summary>Null: this seed has no observers.</summary>
+    public SimSource? Feed { get; }
+
     /// <summary>As the replica knows it.</summary>
     public long Applied => replica.Applied;
 
@@ -171,9 +177,10 @@ internal sealed class MemberProcess
 
     public void Start() => Post(Awake.Instance);
 
-    public void End()
+    public void End(MemberEnd how)
     {
         ended = true;
+        Feed?.End(how);
         Snapshots.End();
         Machine.Dispose();
         foreach (SimMember.Ticket ticket in tickets.Where(t => !t.IsDone))
@@ -215,7 +222,7 @@ internal sealed class MemberProcess
     }
 
     /// <summary>Runs later in this process: not at all once it has ended, and not while it is paused.</summary>
-    private void After(long delay, Action action) => At(cluster.Scheduler.Now + delay, action);
+    public void After(long delay, Action action) => At(cluster.Scheduler.Now + delay, action);
 
     private void At(long time, Action action) => cluster.Scheduler.At(time, () =>
         {
@@ -566,6 +573,7 @@ internal sealed class MemberProcess
         member.StateReplaced();
         checkpointIndex = installed.Opened.CheckpointIndex;
         cluster.Checker.ObserveApplied(member.Number);
+        Feed?.Installed(installed.Opened.Index);
         Post(installed);
         Snapshots.Settled(work.Installation);
         ApplySoon();
@@ -612,6 +620,7 @@ internal sealed class MemberProcess
             (long)(ulong)batch.ApplyHash
         );
         cluster.Checker.ObserveApplied(member.Number);
+        Feed?.Applied(work.Entries, batch.ApplyHash);
         Post(new BatchApplied(batch));
         pace.Applied(work.Entries.Count, work.Entries.Sum(entry => (long)entry.Body.Length));
         CheckpointIfDue();

@@ -34,6 +34,7 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
         Repeat("faults of read leases", swarm.ReadLeaseFaultEvery, cluster.ReadLeaseFaults.Begin);
         Repeat("full disk", swarm.FullDiskEvery, FillDisks);
         Repeat("move", swarm.MoveEvery, _ => cluster.Moves.Begin());
+        Repeat("observers", swarm.Observers.FaultEvery, cluster.Observers.Fault);
         Outages outages = new(cluster, random.Split("outages"));
         Repeat("outage", 3 * swarm.FailoverDelay, _ => outages.Begin());
         Repeat("datacenter loss", swarm.FailoverDelay, new DatacenterLoss(cluster).Happen);
@@ -240,7 +241,9 @@ internal sealed class Nemesis(SimCluster cluster, SimRandom random)
                 {
                     if (old.IsLeader)
                     {
-                        new SimClient(cluster, cluster.Workload, random, 3000 + old.Number, old.Number).ReadOnce(old);
+                        _ = new SimClient(cluster, cluster.Workload, random, 3000 + old.Number, old.Number).ReadOnce(
+                            old
+                        );
                     }
                 });
             }

@@ -7,7 +7,7 @@ namespace Loom.Simulation.Cluster;
 /// <summary>
 /// The demand of the second phase: a write through one member, tried with new values until one is acknowledged.
 /// </summary>
-internal sealed class Progress(SimCluster cluster, SimMember member, int client)
+internal sealed class Progress(SimCluster cluster, ISimReplica member, int client)
 {
     public bool IsDone { get; private set; }
 

@@ -35,15 +35,20 @@ internal sealed class SimClient
         this.home = home;
     }
 
+    /// <summary>It calls observers, and no member.</summary>
+    public bool CallsObservers { get; init; }
+
     public bool IsIdle => running is null;
 
     public void Start() => cluster.Scheduler.After(random.Between(0, 200 * Ns.Millisecond), Next);
 
     /// <summary>One linearizable read, and no more.</summary>
-    public void ReadOnce(SimMember member)
+    public ClientOperation ReadOnce(ISimReplica member)
     {
         once = true;
-        Run(member, workload.ReadOne(number, member));
+        ClientOperation read = workload.ReadOne(number, member);
+        Run(member, read);
+        return read;
     }
 
     private void Next()
@@ -53,13 +58,8 @@ internal sealed class SimClient
             return;
         }
 
-        SimMember member = cluster.Members[random.Chance(0.1) ? random.Below(cluster.Members.Count) : home];
-        if (!member.IsUp)
-        {
-            member = cluster.Members[random.Below(cluster.Members.Count)];
-        }
-
-        if (!member.IsUp)
+        ISimReplica? member = CallsObservers ? cluster.Observers.For(number, random) : PickMember();
+        if (member is not { IsUp: true })
         {
             cluster.Scheduler.After(Think() + (10 * Ns.Millisecond), Next);
             return;
@@ -71,6 +71,12 @@ internal sealed class SimClient
                 : workload.Draw(random, number, member);
         refused = null;
         Run(member, operation);
+    }
+
+    private SimMember PickMember()
+    {
+        SimMember member = cluster.Members[random.Chance(0.1) ? random.Below(cluster.Members.Count) : home];
+        return member.IsUp ? member : cluster.Members[random.Below(cluster.Members.Count)];
     }
 
     /// <summary>
@@ -86,7 +92,7 @@ internal sealed class SimClient
             : time;
     }
 
-    private void Run(SimMember member, ClientOperation operation)
+    private void Run(ISimReplica member, ClientOperation operation)
     {
         cluster.History.Add(operation);
         running = operation;
@@ -112,7 +118,7 @@ internal sealed class SimClient
                 member.Propose(workload.Encode(operation), timeout, completion => Completed(operation, completion))
             );
         }
-        else if (member.Process.Lease.Take() is { } lease && member.Process.Clock.Now < lease.Until)
+        else if (member.TakeReadLease() is { } lease)
         {
             ReadByLease(member, operation, timeout, lease);
         }
@@ -123,7 +129,7 @@ internal sealed class SimClient
     }
 
     /// <summary>As StoreReplica does it. The reader's thread may pause for any time after it has checked the clock.</summary>
-    private void ReadByLease(SimMember member, ClientOperation operation, long timeout, ReadLease lease)
+    private void ReadByLease(ISimReplica member, ClientOperation operation, long timeout, ReadLease lease)
     {
         operation.IsNarrow = random.Chance(0.7);
         long index = (operation.IsNarrow ? new ReadScope(Workload.RangeOf(operation)) : default).IndexBy(lease);
@@ -160,7 +166,7 @@ internal sealed class SimClient
         });
     }
 
-    private void Await(SimMember member, ClientOperation operation, long timeout, SimMember.Ticket ticket)
+    private void Await(ISimReplica member, ClientOperation operation, long timeout, SimMember.Ticket ticket)
     {
         ticket.OnProcessEnd = () =>
             Finish(operation, operation.IsWrite ? OperationStatus.Unknown : OperationStatus.NotApplied);
@@ -171,7 +177,7 @@ internal sealed class SimClient
     }
 
     /// <summary>False: the member has no state yet, and says so (S4).</summary>
-    private bool ReadHere(SimMember member, ClientOperation operation)
+    private bool ReadHere(ISimReplica member, ClientOperation operation)
     {
         try
         {
@@ -188,7 +194,7 @@ internal sealed class SimClient
     /// R1, seen from above: whatever anybody knew to be committed when the barrier was asked for is applied here when
     /// it holds.
     /// </summary>
-    private SimMember.Ticket ReadBarrier(SimMember member, ClientOperation operation, long timeout)
+    private SimMember.Ticket ReadBarrier(ISimReplica member, ClientOperation operation, long timeout)
     {
         long committed = cluster.Checker.HighestCommit;
         return member.ReadBarrier(timeout, completion =>
@@ -222,7 +228,7 @@ internal sealed class SimClient
         }
     }
 
-    private void Completed(SimMember member, ClientOperation operation, ReadCompletion completion)
+    private void Completed(ISimReplica member, ClientOperation operation, ReadCompletion completion)
     {
         if (completion.Succeeded)
         {

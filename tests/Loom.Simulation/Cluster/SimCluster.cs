@@ -8,6 +8,7 @@ using Loom.Simulation.Checkers;
 using Loom.Simulation.Engine;
 using Loom.Simulation.History;
 using Loom.Simulation.Network;
+using Loom.Simulation.Observers;
 
 namespace Loom.Simulation.Cluster;
 
@@ -105,8 +106,11 @@ internal sealed class Coverage
 
     public long LeaseWaits { get; set; }
 
+    public ObserverCoverage Observers { get; } = new();
+
     public void Add(Coverage other)
     {
+        Observers.Add(other.Observers);
         LeaseReads += other.LeaseReads;
         LeaseWaits += other.LeaseWaits;
         Crashes += other.Crashes;
@@ -157,11 +161,12 @@ internal sealed class SimCluster
     private readonly SortedDictionary<MemberId, int> numbers = [];
     private readonly SortedDictionary<MemberId, ulong> directories = [];
 
-    public SimCluster(ulong seed, TextWriter? verbose)
+    public SimCluster(ulong seed, TextWriter? verbose, int fleet = 0)
     {
         SimRandom random = new(seed);
         Swarm = Swarm.Draw(seed, random.Split("swarm"));
-        Scheduler = new Scheduler();
+        Swarm = fleet > 0 ? Swarm.WithFleet(fleet) : Swarm;
+        Scheduler = new Scheduler { MaxSteps = 1_500_000 + (100_000L * Swarm.Observers.Count) };
         Trace = new Trace(Scheduler, verbose);
         Network = new SimNetwork(
             Scheduler,
@@ -204,11 +209,15 @@ internal sealed class SimCluster
         Nemesis = new Nemesis(this, random.Split("nemesis"));
         Changes = new MemberChanges(this, random.Split("changes"));
         Moves = new Moves(this, random.Split("moves"));
+        Observers = new ObserverFleet(this, random.Split("fleet"));
         Clients =
         [
             .. Enumerable
-                .Range(0, Swarm.Clients)
-                .Select(i => new SimClient(this, Workload, random.Split("client", (ulong)i), i, i % Members.Count)),
+                .Range(0, Swarm.Clients + Swarm.Observers.Clients)
+                .Select(i => new SimClient(this, Workload, random.Split("client", (ulong)i), i, i % Members.Count)
+                {
+                    CallsObservers = i >= Swarm.Clients,
+                }),
         ];
     }
 
@@ -231,6 +240,8 @@ internal sealed class SimCluster
     public Workload Workload { get; }
 
     public IReadOnlyList<SimMember> Members { get; }
+
+    public ObserverFleet Observers { get; }
 
     public IReadOnlyList<SimClient> Clients { get; }
 

@@ -35,6 +35,12 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
         reads = new LocalReads(machine);
     }
 
+    /// <summary>A fault of this machine alone: its next entry gets another hash than on all other replicas.</summary>
+    public bool GoesWrong { get; set; }
+
+    /// <summary>The entry at which that happened, or 0.</summary>
+    public long WrongAt { get; private set; }
+
     public StateCheckpoint? Open(StateOrigin origin) => machine.Open(origin);
 
     public void ApplyBatch(ReadOnlySpan<CommittedEntry> entries, Span<ApplyResult> results)
@@ -43,6 +49,12 @@ internal sealed class SimMachine : IReplicatedStateMachine, IDisposable
         for (int i = 0; i < entries.Length; i++)
         {
             log.Applied(member, entries[i], results[i]);
+        }
+
+        if (GoesWrong && WrongAt == 0)
+        {
+            WrongAt = entries[0].Index;
+            results[0].Hash++;
         }
 
         // The dispatcher is late now and then.

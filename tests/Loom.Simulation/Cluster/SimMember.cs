@@ -31,7 +31,7 @@ internal enum MemberEnd : byte
 /// One member: its machine (disk, clock) and at most one process on it (<see cref="MemberProcess"/>). What belongs to
 /// the machine survives the process.
 /// </summary>
-internal sealed class SimMember : IMemberView
+internal sealed class SimMember : IMemberView, ISimReplica
 {
     private readonly SimRandom random;
     private MemberProcess? process;
@@ -158,7 +158,7 @@ internal sealed class SimMember : IMemberView
 
     long IMemberView.ConfigurationIndex => Process.Core.Configurations[^1].Index;
 
-    long IMemberView.Term => Process.Core.Term;
+    public long Term => Process.Core.Term;
 
     bool IMemberView.IsLeader => IsLeader;
 
@@ -309,7 +309,7 @@ internal sealed class SimMember : IMemberView
         MemberProcess ended = process;
         process = null;
         Disk.Fault = null;
-        ended.End();
+        ended.End(how);
         if (how == MemberEnd.Killed)
         {
             Disk.Kill();
@@ -558,6 +558,9 @@ internal sealed class SimMember : IMemberView
             }
         };
     }
+
+    public ReadLease? TakeReadLease() =>
+        Process.Lease.Take() is { } lease && Process.Clock.Now < lease.Until ? lease : null;
 
     public Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed)
     {

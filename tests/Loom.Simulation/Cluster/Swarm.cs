@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Simulation.Engine;
 using Loom.Simulation.Network;
+using Loom.Simulation.Observers;
 
 namespace Loom.Simulation.Cluster;
 
@@ -25,6 +26,9 @@ internal sealed record Swarm
 
     /// <summary>From this seed on, callers that change the members also change the goal (E13).</summary>
     public const ulong FirstWithGoalChanges = 2_100_000;
+
+    /// <summary>From this seed on there are observers. Half of these seeds have read leases.</summary>
+    public const ulong FirstWithObservers = 3_000_000;
 
     public required IReadOnlyList<Place> Places { get; init; }
 
@@ -184,16 +188,39 @@ internal sealed record Swarm
     /// <summary>Durations for which a member keeps its lease after its last read. Few make it release and ask often.</summary>
     public int ReadLeaseIdleDurations { get; init; } = 30;
 
+    public ObserverDraw Observers { get; init; }
+
     public int Voters => Places.Count(p => p.Role == MemberRole.Voter && !p.IsSpare);
 
     public static Swarm Draw(ulong seed, SimRandom random)
     {
         SimRandom leases = random.Split("read leases");
         Swarm swarm = DrawFaults(seed, random);
-        return seed < FirstWithReadLeases
-            ? swarm
-            : (leases.Chance(0.5) ? swarm.Calmer() : swarm).WithReadLeases(leases);
+        if (seed < FirstWithReadLeases)
+        {
+            return swarm;
+        }
+
+        swarm = leases.Chance(0.5) ? swarm.Calmer() : swarm;
+        if (seed < FirstWithObservers)
+        {
+            return swarm.WithReadLeases(leases);
+        }
+
+        return (leases.Chance(0.5) ? swarm.WithReadLeases(leases) : swarm) with
+        {
+            Observers = ObserverDraw.Of(random.Split("observers"), swarm.ElectionTimeout),
+            Clients = Math.Min(swarm.Clients, 3),
+        };
     }
+
+    /// <summary>The same faults with a large fleet. Each observer keeps every value in memory, so values are small.</summary>
+    public Swarm WithFleet(int observers) =>
+        this with
+        {
+            Observers = Observers with { Count = observers, Clients = 8 },
+            MaxValueBytes = 30,
+        };
 
     /// <summary>Beside other faults, a cluster seldom has leases out. So half of the seeds have few of them.</summary>
     private Swarm Calmer() =>

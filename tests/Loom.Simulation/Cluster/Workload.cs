@@ -25,7 +25,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
 
     private int Window => history.Operations.Count / OperationsPerKey;
 
-    public ClientOperation Draw(SimRandom random, int client, SimMember member)
+    public ClientOperation Draw(SimRandom random, int client, ISimReplica member)
     {
         int key = Window + random.Below(swarm.WindowKeys);
         return random.Below(100) switch
@@ -42,7 +42,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
     }
 
     /// <summary>The same intent with new values.</summary>
-    public ClientOperation Again(ClientOperation operation, int client, SimMember member) =>
+    public ClientOperation Again(ClientOperation operation, int client, ISimReplica member) =>
         Make(
             client,
             member,
@@ -50,13 +50,13 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
             [.. operation.Effects.Select(e => e.Value == 0 ? e : new Effect(e.Key, nextValue++))]
         );
 
-    public ClientOperation ReadOne(int client, SimMember member) => Make(client, member, [], [], reads: [Window]);
+    public ClientOperation ReadOne(int client, ISimReplica member) => Make(client, member, [], [], reads: [Window]);
 
     /// <summary>A read of every key that was ever used.</summary>
-    public ClientOperation ReadAll(int client, SimMember member) =>
+    public ClientOperation ReadAll(int client, ISimReplica member) =>
         Make(client, member, [], [], reads: [.. Enumerable.Range(0, Keys)]);
 
-    public ClientOperation Put(int key, int client, SimMember member) =>
+    public ClientOperation Put(int key, int client, ISimReplica member) =>
         Make(client, member, [], [new(key, nextValue++)]);
 
     public byte[] Encode(ClientOperation operation)
@@ -121,7 +121,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
     }
 
     /// <summary>Reads the keys of an operation from a member's applied state, at one revision.</summary>
-    public void Read(SimMember member, ClientOperation operation)
+    public void Read(ISimReplica member, ClientOperation operation)
     {
         RangeResult result = member.Range(new RangeQuery(RangeOf(operation)));
         (operation.Revision, operation.Succeeded) = (result.Revision.Number, true);
@@ -242,7 +242,7 @@ internal sealed class Workload(OperationHistory history, Swarm swarm, ApplyLog a
 
     private ClientOperation Make(
         int client,
-        SimMember member,
+        ISimReplica member,
         IReadOnlyList<Condition> conditions,
         IReadOnlyList<Effect> effects,
         IReadOnlyList<int>? reads = null,

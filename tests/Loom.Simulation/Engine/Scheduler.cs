@@ -6,7 +6,6 @@ namespace Loom.Simulation.Engine;
 /// </summary>
 internal sealed class Scheduler
 {
-    private const long MaxSteps = 1_500_000;
     private readonly PriorityQueue<Action, (long Time, long Sequence)> heap = new();
     private long sequence;
 
@@ -14,6 +13,8 @@ internal sealed class Scheduler
     /// Real time of the simulation, ns since its start. No replica sees it: each has a clock of its own.
     /// </summary>
     public long Now { get; private set; }
+
+    public long MaxSteps { get; init; } = 1_500_000;
 
     public long Steps { get; private set; }
 

@@ -1,3 +1,4 @@
+using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;
 using NUnit.Framework;
 
@@ -9,12 +10,16 @@ namespace Loom.Simulation.Tests;
 /// </summary>
 internal sealed class MutationTests
 {
-    // The checker "runaway" waits for 1.5 million steps.
+    // The checker "runaway" waits for 1.5 million steps. Seeds with observers are long, too.
     private static IEnumerable<TestCaseData> Simulated =>
         MutationTable
             .Read()
             .Where(line => line.Seed is not null)
-            .Select(line => line.By == "runaway" ? new TestCaseData(line).SetCategory(Tier.Slow) : new(line));
+            .Select(line =>
+                line.By == "runaway" || line.Seed >= Swarm.FirstWithObservers
+                    ? new TestCaseData(line).SetCategory(Tier.Slow)
+                    : new(line)
+            );
 
     [TestCaseSource(nameof(Simulated))]
     [Parallelizable(ParallelScope.All)]

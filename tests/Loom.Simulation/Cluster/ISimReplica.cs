@@ -1,0 +1,39 @@
+using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+using Loom.Raft.Replica;
+using Loom.Store;
+
+namespace Loom.Simulation.Cluster;
+
+/// <summary>What a client calls: a member, or an observer.</summary>
+internal interface ISimReplica
+{
+    SimCluster Cluster { get; }
+
+    int Number { get; }
+
+    /// <summary>Counts processes.</summary>
+    int Life { get; }
+
+    bool IsUp { get; }
+
+    long Applied { get; }
+
+    /// <summary>The newest term that it knows.</summary>
+    long Term { get; }
+
+    /// <summary>A read lease that is valid now, or null.</summary>
+    ReadLease? TakeReadLease();
+
+    SimMember.Ticket Propose(byte[] payload, long timeout, Action<ProposalCompletion> completed);
+
+    SimMember.Ticket ReadBarrier(
+        long timeout,
+        Action<ReadCompletion> completed,
+        (long Term, long Index) leased = default
+    );
+
+    void Abandon(SimMember.Ticket ticket);
+
+    RangeResult Range(RangeQuery query);
+}
