@@ -186,6 +186,7 @@ internal static class Program
             calls through observers      {fed.Calls} acknowledged, {fed.FencedWrites} fenced writes, {fed.LeaseRounds} rounds by a read lease
             sources lost                 {fed.SourcesLost} (tail overrun {fed.Overruns}, source jumped {fed.SourceJumps}, removed {fed.SourceRemoved}; next one behind {fed.SourceBehind})
             snapshots of observers       {fed.Snapshots} from {fed.Captures} captures (in place of a state {fed.LaterSnapshots})
+            bytes to observers           {fed.Bytes} (snapshots {fed.SnapshotBytes}, from another datacenter {fed.FarBytes})
             slowest seed                 {reports.MaxBy(r => r.Seconds)!.Seed}: {reports.Max(r => r.Seconds):F1} s
 
             """;

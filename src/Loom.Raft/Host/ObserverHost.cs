@@ -43,17 +43,21 @@ internal sealed class ObserverHost : RaftHost
             Context.Inbox,
             Context.Now
         );
+        follower = new SourceFollower(Context, Board, machine, core.Fed, Open);
         applier = new(
             apply,
             checkpoints,
             Context.Turn,
             Context.Metrics,
             Context.Now,
-            static done => done.Dispose(),
+            done =>
+            {
+                done.Dispose();
+                follower.Switched();
+            },
             Context.Log,
             Context.NewThread
         );
-        follower = new SourceFollower(Context, Board, machine, core.Fed, Open);
         loop = Context.NewThread("loom loop", Run);
         Rpc = new MemberRpc(
             new RpcHandlers(),

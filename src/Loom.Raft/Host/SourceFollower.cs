@@ -73,6 +73,9 @@ internal sealed class SourceFollower
     /// <summary>Without a source the message is dropped. The loop hears of the loss, and sends it again.</summary>
     public void Send(object message) => current?.Send(message);
 
+    /// <inheritdoc cref="FeedReceiver.Switched"/>
+    public void Switched() => receiver.Switched();
+
     /// <summary>Never waits.</summary>
     public void Stop()
     {
@@ -99,6 +102,8 @@ internal sealed class SourceFollower
             }
 
             Report(problems);
+            while (receiver.AwaitsSwitch && !Stopped.Wait(5)) { }
+
             if (connection is not null && failedInstalls > 0)
             {
                 // Each try makes a member hold a capture and send it. This disk may be too small for good.

@@ -19,12 +19,19 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private long heldBytes;
     private InboundSnapshot? inbound;
     private volatile SnapshotProgress? progress;
+    private volatile bool awaitsSwitch;
 
     /// <summary>The last entry that the loop was given, in a batch or a snapshot. 0: none.</summary>
     public long Received { get; private set; }
 
     /// <summary>Any thread may look. Null: no snapshot is on its way in.</summary>
     public SnapshotProgress? Progress => progress;
+
+    /// <summary>The machine collects one snapshot at a time, and a new source may offer one. So no dial may begin now (O1).</summary>
+    public bool AwaitsSwitch => awaitsSwitch;
+
+    /// <summary>The applier has switched to the last snapshot, and has disposed of its installation. Any thread.</summary>
+    public void Switched() => awaitsSwitch = false;
 
     /// <summary>Ends only with an exception.</summary>
     /// <exception cref="InstallationException">The snapshot is damaged, or has no space here.</exception>
@@ -118,7 +125,10 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
     private void Complete(InboundSnapshot whole)
     {
         whole.Complete();
-        Received = whole.Manifest.At.Index;
+        (Received, awaitsSwitch) = (whole.Manifest.At.Index, true);
+#if LOOM_MUTATIONS
+        awaitsSwitch = !Diagnostics.Mutations.On("O1-dials-before-switch");
+#endif
         post(new SnapshotCollected(whole.Manifest, whole.HandOver()));
         FeedBatch[] behind = [.. held];
         Forget();

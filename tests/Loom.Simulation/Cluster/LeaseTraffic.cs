@@ -6,8 +6,8 @@ using Loom.Store.Commands;
 namespace Loom.Simulation.Cluster;
 
 /// <summary>
-/// Leases of a few ids, through any member or observer: granted, renewed, revoked, and keys put with them. And anybody says at any
-/// time that they shall end: a leader that was deposed, one that believes in another time.
+/// Leases of a few ids, through any member or observer: granted, renewed, revoked, and keys put with them. Any replica
+/// says at any time that they shall end: a leader that was deposed, one that believes in another time.
 /// Nobody waits for responses: what the entries do is checked where they are applied.
 /// </summary>
 internal sealed class LeaseTraffic(SimCluster cluster, SimRandom random)

@@ -92,6 +92,7 @@ internal sealed class ObserverApplier
         cluster.Trace.Add(observer.Number, "switches from {0} to the state at {1}", Applied, work.Manifest.At.Index);
         Done(applier.Switch(work));
         work.Installation.Dispose();
+        observer.Receiver.Switched();
     }
 
     private void Done(ReplicaEvent report)

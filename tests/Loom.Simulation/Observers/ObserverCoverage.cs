@@ -1,3 +1,5 @@
+using Loom.Raft.Transport;
+
 namespace Loom.Simulation.Observers;
 
 /// <summary>How often rare things happened to observers.</summary>
@@ -45,8 +47,27 @@ internal sealed class ObserverCoverage
     /// <summary>Writes of the holder of the lock.</summary>
     public long FencedWrites { get; set; }
 
+    /// <summary>Bytes that observers received, without the frames' headers.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Of those, the ones of snapshots.</summary>
+    public long SnapshotBytes { get; private set; }
+
+    /// <summary>Of all bytes, the ones from a source in another datacenter.</summary>
+    public long FarBytes { get; private set; }
+
+    public void Count(FrameKind kind, int bytes, bool isFar)
+    {
+        Bytes += bytes;
+        SnapshotBytes += kind is FrameKind.SnapshotOffer or FrameKind.SnapshotChunk ? bytes : 0;
+        FarBytes += isFar ? bytes : 0;
+    }
+
     public void Add(ObserverCoverage other)
     {
+        Bytes += other.Bytes;
+        SnapshotBytes += other.SnapshotBytes;
+        FarBytes += other.FarBytes;
         Joined += other.Joined;
         Hung += other.Hung;
         WrongStates += other.WrongStates;

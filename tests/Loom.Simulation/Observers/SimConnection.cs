@@ -19,6 +19,7 @@ internal sealed class SimConnection : IFeedReader
     private readonly SimCluster cluster;
     private readonly FeedPipe requests;
     private readonly FeedPipe feed;
+    private readonly bool isFar;
     private MemberId sourceId;
     private long heardAt;
     private bool isEnded;
@@ -26,10 +27,8 @@ internal sealed class SimConnection : IFeedReader
     public SimConnection(SimObserver observer, SimMember source, SimRandom random)
     {
         (this.observer, Source, cluster) = (observer, source, observer.Cluster);
-        long latency =
-            source.Place.Datacenter == observer.Beside.Place.Datacenter
-                ? cluster.Swarm.Network.LocalLatency
-                : cluster.Swarm.Network.WideLatency;
+        isFar = source.Place.Datacenter != observer.Beside.Place.Datacenter;
+        long latency = isFar ? cluster.Swarm.Network.WideLatency : cluster.Swarm.Network.LocalLatency;
         requests = new(cluster, random, latency, () => observer.IsCut(observer.Beside, source));
         feed = new(cluster, random, latency, () => observer.IsCut(source, observer.Beside)) { Reader = this };
         heardAt = cluster.Scheduler.Now;
@@ -47,6 +46,7 @@ internal sealed class SimConnection : IFeedReader
     public void Take(FrameKind kind, ReadOnlyMemory<byte> body)
     {
         heardAt = cluster.Scheduler.Now;
+        cluster.Coverage.Observers.Count(kind, body.Length, isFar);
         if (!IsFed)
         {
             // As in the product, the first heartbeat only ends the dial.
@@ -59,12 +59,6 @@ internal sealed class SimConnection : IFeedReader
         try
         {
             Take(observer.Receiver, kind, body, sourceId, SimCluster.ClusterId);
-        }
-        catch (InstallationException busy) when (busy.InnerException is InvalidOperationException)
-        {
-            // The applier has not switched to the snapshot before. The product pauses as after a damaged one.
-            End(silently: false);
-            observer.Disconnected(this, new FetchLimits().ProblemPause);
         }
         catch (Exception refusal) when (refusal is WireException or InstallationException)
         {

@@ -157,7 +157,7 @@ internal sealed class SimObserver : ISimReplica
             }
         });
 
-    public void Disconnected(SimConnection ended, long pause = 0)
+    public void Disconnected(SimConnection ended)
     {
         Connection = null;
         if (ended.IsFed)
@@ -169,12 +169,18 @@ internal sealed class SimObserver : ISimReplica
             Post(new SourceChanged(MemberId.None));
         }
 
-        After(ended.IsFed || toDial.Count > 0 ? pause : random.Between(100, 200) * Ns.Millisecond, Dial);
+        After(ended.IsFed || toDial.Count > 0 ? 0 : random.Between(100, 200) * Ns.Millisecond, Dial);
     }
 
     /// <summary>As the product does: its own datacenter first, the lost source last. Removed members stay among the seeds.</summary>
     private void Dial()
     {
+        if (Receiver.AwaitsSwitch)
+        {
+            After(5 * Ns.Millisecond, Dial);
+            return;
+        }
+
         if (toDial.Count == 0)
         {
             List<SimMember> members = [.. Cluster.Members];
