@@ -47,12 +47,19 @@ internal sealed class FeedReceiver(IReplicatedStateMachine machine, Action<Repli
         }
         finally
         {
-            inbound?.Discard();
-            Forget();
+            Disconnected();
         }
     }
 
-    private void Take(FrameKind kind, ReadOnlyMemory<byte> body, MemberId source, ulong clusterId)
+    /// <summary>Drops the snapshot that the connection had not finished.</summary>
+    public void Disconnected()
+    {
+        inbound?.Discard();
+        Forget();
+    }
+
+    /// <summary>One step of <see cref="ReceiveAll"/>. The simulator has no socket, and calls it for each frame.</summary>
+    public void Take(FrameKind kind, ReadOnlyMemory<byte> body, MemberId source, ulong clusterId)
     {
         switch (kind)
         {

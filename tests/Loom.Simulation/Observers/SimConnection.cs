@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Loom.Raft;
 using Loom.Raft.Observers;
 using Loom.Raft.Proposals;
@@ -58,7 +57,7 @@ internal sealed class SimConnection : IFeedReader
 
         try
         {
-            Take(observer.Receiver, kind, body, sourceId, SimCluster.ClusterId);
+            observer.Receiver.Take(kind, body, sourceId, SimCluster.ClusterId);
         }
         catch (Exception refusal) when (refusal is WireException or InstallationException)
         {
@@ -82,29 +81,12 @@ internal sealed class SimConnection : IFeedReader
     public void End(bool silently)
     {
         (isEnded, feed.Reader) = (true, null);
-        Inbound(observer.Receiver)?.Discard();
-        Forget(observer.Receiver);
+        observer.Receiver.Disconnected();
         if (!silently)
         {
             requests.Close();
         }
     }
-
-    // The receiver's public entry blocks on a socket. These are its steps without one.
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern void Take(
-        FeedReceiver receiver,
-        FrameKind kind,
-        ReadOnlyMemory<byte> body,
-        MemberId source,
-        ulong clusterId
-    );
-
-    [UnsafeAccessor(UnsafeAccessorKind.Method)]
-    private static extern void Forget(FeedReceiver receiver);
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "inbound")]
-    private static extern ref InboundSnapshot? Inbound(FeedReceiver receiver);
 
     private void Subscribe()
     {
