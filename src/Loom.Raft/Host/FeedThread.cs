@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Observers;
@@ -10,6 +11,7 @@ namespace Loom.Raft.Host;
 /// The one thread that feeds all observers of a member (O6). It starts with the first observer.
 /// Other threads only leave it work, and never wait for it.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The thread disposes of the poller when it ends.")]
 internal sealed class FeedThread(HostContext context, FeedSource source)
 {
     private const long LongestSleep = 60_000_000_000;

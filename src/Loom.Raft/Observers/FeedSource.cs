@@ -1,5 +1,4 @@
 using Loom.Raft.Diagnostics;
-using Loom.Raft.Model;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
