@@ -1,4 +1,6 @@
 using Loom.Raft.Model;
+using Loom.Raft.Proposals;
+using Loom.Raft.Sessions;
 
 namespace Loom.Raft;
 
@@ -15,6 +17,15 @@ internal interface IRaftNode : IAsyncDisposable
         bool isReserved,
         CancellationToken cancellationToken = default
     );
+
+    /// <summary>
+    /// Proposes in the session of a client, or opens one: its id is the index of the result (P6). OutcomeLost: the
+    /// session has ended. NotApplied speaks only of this call, and not of the client's other attempts.
+    /// </summary>
+    ValueTask<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> payload, bool isReserved, ClientProposal client);
+
+    /// <inheritdoc cref="SessionTable.OwnerOf"/>
+    SessionOwner? OwnerOf(long session);
 
     /// <summary>A barrier that asks the leader (R1). It neither uses a read lease nor asks for one.</summary>
     ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default);

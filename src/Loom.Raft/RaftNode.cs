@@ -173,13 +173,23 @@ public sealed class RaftNode : IRaftNode
         ReadOnlyMemory<byte> payload,
         bool isReserved,
         CancellationToken cancellationToken = default
-    )
-    {
-        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
-        return host.IsFormed
-            ? Propose(payload, priority, cancellationToken)
-            : ProposeOnceFormedAsync(payload, priority, cancellationToken);
-    }
+    ) =>
+        host.IsFormed
+            ? Propose(payload, isReserved, null, cancellationToken)
+            : ProposeOnceFormedAsync(payload, isReserved, null, cancellationToken);
+
+    /// <inheritdoc/>
+    ValueTask<ProposalResult> IRaftNode.ProposeAsync(
+        ReadOnlyMemory<byte> payload,
+        bool isReserved,
+        ClientProposal client
+    ) =>
+        host.IsFormed
+            ? Propose(payload, isReserved, client, CancellationToken.None)
+            : ProposeOnceFormedAsync(payload, isReserved, client, CancellationToken.None);
+
+    /// <inheritdoc/>
+    Sessions.SessionOwner? IRaftNode.OwnerOf(long session) => host.OwnerOf(session);
 
     /// <summary>
     /// Linearizable barrier: completes once this replica has applied everything that was committed before the call.
@@ -305,7 +315,8 @@ public sealed class RaftNode : IRaftNode
 
     private ValueTask<ProposalResult> Propose(
         ReadOnlyMemory<byte> payload,
-        ProposalPriority priority,
+        bool isReserved,
+        ClientProposal? client,
         CancellationToken cancellationToken
     )
     {
@@ -315,9 +326,11 @@ public sealed class RaftNode : IRaftNode
         }
         Call<ProposalResult> call = host.Calls.Proposals.Rent();
         long now = host.Now;
+        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
         ProposalRequest request = new(payload, now + options.RequestTimeout.Ticks * 100, priority, call)
         {
             Began = now,
+            Client = client,
         };
         ValueTask<ProposalResult> task = call.Task;
         if (cancellationToken.CanBeCanceled)
@@ -341,12 +354,13 @@ public sealed class RaftNode : IRaftNode
 
     private async ValueTask<ProposalResult> ProposeOnceFormedAsync(
         ReadOnlyMemory<byte> payload,
-        ProposalPriority priority,
+        bool isReserved,
+        ClientProposal? client,
         CancellationToken cancellationToken
     )
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await Propose(payload, priority, cancellationToken).ConfigureAwait(false);
+        return await Propose(payload, isReserved, client, cancellationToken).ConfigureAwait(false);
     }
 
     private async ValueTask<long> ReadBarrierOnceFormedAsync(CancellationToken cancellationToken)

@@ -3,14 +3,13 @@ using Loom.Store.Access;
 using Loom.Store.Commands;
 using Loom.Store.Maintenance;
 using Loom.Store.Model;
-using Loom.Store.Replica;
 
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
-internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
+internal sealed class LoomCluster(CallerAccess access) : ILoomCluster, IStorePart
 {
-    public StoreReplica Replica => access.Replica;
+    public object Shared => access.Replica;
 
     public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
 

@@ -8,11 +8,10 @@ using Loom.Store.Replica;
 namespace Loom.Store;
 
 /// <summary>The maintenance calls of one caller.</summary>
-internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
+internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance, IMeasuresJobs
 {
     private static readonly TimeSpan TrimPause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>For the workers on this store. Null: nothing is measured.</summary>
     public JobMetrics? JobMetrics => access.Replica.JobMetrics;
 
     public ValueTask<LoomStatus> StatusAsync(CancellationToken cancellationToken = default) =>

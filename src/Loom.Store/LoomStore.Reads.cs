@@ -12,15 +12,11 @@ namespace Loom.Store;
 // they go through that transaction and wait for nothing: its commit finds a stale read out (X2).
 public sealed partial class LoomStore
 {
-    /// <summary>Set by each read on this thread. By it a synchronous builder of a transaction is known to have read.</summary>
-    [ThreadStatic]
-    private static bool hasRead;
-
     /// <inheritdoc/>
     public KeyValue? Get(ReadOnlyMemory<byte> key)
     {
         CallerAccess caller = AccessForGet(key);
-        hasRead = true;
+        TransactionReads.HasReadOnThread = true;
 
         // To check a caller, the revision of what was read must be known: a range tells it.
         return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
@@ -33,7 +29,7 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(value);
         CallerAccess caller = AccessForGet(key);
-        hasRead = true;
+        TransactionReads.HasReadOnThread = true;
         modRevision = default;
         if (caller.Trusts && TransactionReads.Current is null)
         {
@@ -72,7 +68,7 @@ public sealed partial class LoomStore
         ArgumentNullException.ThrowIfNull(query);
         Access.ThrowIfClosed();
         ThrowIf(RequestChecks.Check(query));
-        hasRead = true;
+        TransactionReads.HasReadOnThread = true;
         if (TransactionReads.Current is { } transaction)
         {
             return transaction.Range(this, query);

@@ -120,20 +120,7 @@ public sealed partial class LoomStore
     public ValueTask<TransactionResult> TransactAsync(
         Action<TransactionBuilder> build,
         CancellationToken cancellationToken = default
-    )
-    {
-        ArgumentNullException.ThrowIfNull(build);
-        TransactionBuilder builder = new();
-        hasRead = false;
-        build(builder);
-        Transaction transaction = builder.Build();
-        return
-            hasRead
-            && transaction.Compares.Count == 0
-            && transaction.Success.Any(one => one is PutOperation or DeleteOperation)
-            ? throw Transactions.TransactionErrors.WritesWithoutCondition()
-            : TransactAsync(transaction, null, cancellationToken);
-    }
+    ) => TransactAsync(TransactionBuilder.Run(build), null, cancellationToken);
 
     /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>
     [Obsolete(TransactionBuilder.NotAsync, error: true), EditorBrowsable(EditorBrowsableState.Never)]

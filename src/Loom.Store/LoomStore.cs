@@ -13,7 +13,7 @@ namespace Loom.Store;
 /// caller may, and the <see cref="StoreReplica"/> to do it. The store of another identity (<see cref="As"/>) is one
 /// more of this class over the same replica.
 /// </remarks>
-public sealed partial class LoomStore : ILoomReplica
+public sealed partial class LoomStore : ILoomReplica, IStoreView
 {
     // Null only in a host that made the store for its services and has not opened the replica yet.
     private CallerAccess? access;
@@ -81,8 +81,9 @@ public sealed partial class LoomStore : ILoomReplica
     /// <summary>What all callers share.</summary>
     internal StoreReplica Replica => Access.Replica;
 
-    /// <summary>This is the store of another identity (<see cref="As"/>).</summary>
-    internal bool IsView => !Access.Trusts;
+    object IStorePart.Shared => Replica;
+
+    bool IStoreView.IsView => !Access.Trusts;
 
     private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();
 
@@ -96,11 +97,10 @@ public sealed partial class LoomStore : ILoomReplica
         return new LoomStore(Access.As(identity));
     }
 
-    /// <summary>
-    /// The caller's name, with the auth revision that its rights have. While authentication is off, all callers have
-    /// the empty name. Null: this replica does not know the caller.
-    /// </summary>
-    internal (string Name, long Rights)? FindUser()
+    /// <summary>The same caller's store for one write in the session of a client. Dispose of neither.</summary>
+    internal LoomStore For(ClientWrite write) => new(Access.For(write));
+
+    (string Name, long Rights)? IStoreView.FindUser()
     {
         State.AuthState users = Access.Auth.State;
         return (users.IsEnabled ? Access.NameIn(users) : "") is { } name ? (name, users.Revision) : null;

@@ -11,7 +11,31 @@ internal static class ReplicaCalls
         public MemberRpc Rpc => ((LoomCluster)cluster).Rpc;
     }
 
+    /// <summary>What all views of a store share. A decorator shares nothing.</summary>
+    public static object Shared(this ILoomStore store) => store is IStoreView view ? view.Shared : store;
+
     public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
+
+    /// <inheritdoc cref="LoomStore.For"/>
+    public static ILoomStore For(this ILoomReplica store, Replica.ClientWrite write) => ((LoomStore)store).For(write);
+
+    /// <inheritdoc cref="Replica.StoreReplica.OpenSessionAsync"/>
+    public static ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlySpan<byte> secret) =>
+        ((LoomStore)store).Replica.OpenSessionAsync(secret);
+
+    /// <summary>
+    /// Waits until this replica has applied a revision. A caller that must wait is checked first, because waiting
+    /// places are few.
+    /// </summary>
+    public static async ValueTask ReachAsync(this ILoomReplica store, Revision revision, CancellationToken token)
+    {
+        Replica.StoreReplica replica = ((LoomStore)store).Replica;
+        if (replica.Machine.Revision < revision.Number)
+        {
+            await store.Auth.RequireUserAsync(token).ConfigureAwait(false);
+            await replica.WaitAsync(ReadConsistency.AtLeast(revision), token).ConfigureAwait(false);
+        }
+    }
 
     /// <inheritdoc cref="Replica.StoreReplica.Load"/>
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;

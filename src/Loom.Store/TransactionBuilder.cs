@@ -101,4 +101,21 @@ public sealed class TransactionBuilder
             return this;
         }
     }
+
+    /// <summary>Runs a function that builds a transaction once.</summary>
+    /// <exception cref="InvalidOperationException">The function reads the store, and writes without any condition.</exception>
+    internal static Transaction Run(Action<TransactionBuilder> build)
+    {
+        ArgumentNullException.ThrowIfNull(build);
+        TransactionBuilder builder = new();
+        TransactionReads.HasReadOnThread = false;
+        build(builder);
+        Transaction transaction = builder.Build();
+        return
+            TransactionReads.HasReadOnThread
+            && transaction.Compares.Count == 0
+            && transaction.Success.Any(one => one is PutOperation or DeleteOperation)
+            ? throw Transactions.TransactionErrors.WritesWithoutCondition()
+            : transaction;
+    }
 }

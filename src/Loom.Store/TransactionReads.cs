@@ -16,6 +16,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     /// <summary>The run whose function is the caller. A task that the function has left behind belongs to none.</summary>
     public static TransactionReads? Current => Running.Value is { hasEnded: false } reads ? reads : null;
 
+    /// <summary>Set by each read on this thread. By it a synchronous builder of a transaction is known to have read.</summary>
+    [field: ThreadStatic]
+    public static bool HasReadOnThread { get; set; }
+
     public ILoomStore Store => store;
 
     /// <summary>Guards this object and its builder: the function may use both from several tasks.</summary>
@@ -43,10 +47,10 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     /// <summary>
     /// The current run, if it is on this decorator. Reads must join it above the decorator, which may change keys and
-    /// values. A <see cref="LoomStore"/> sends its reads here by itself.
+    /// values. An <see cref="IStoreView"/> sends its reads here by itself.
     /// </summary>
     public static TransactionReads? OfDecorator(ILoomStore source) =>
-        source is not LoomStore && Current is { } reads && ReferenceEquals(reads.Store, source) ? reads : null;
+        source is not IStoreView && Current is { } reads && ReferenceEquals(reads.Store, source) ? reads : null;
 
     /// <summary>Refuses a write that a function makes beside its transaction.</summary>
     public static void ThrowIfInside(ILoomStore written)
@@ -170,12 +174,12 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 
     private bool IsOn(ILoomStore other) =>
         ReferenceEquals(store, other)
-        || (store is LoomStore own && other is LoomStore view && own.Replica == view.Replica);
+        || (store is IStoreView own && other is IStoreView view && own.Shared == view.Shared);
 
     /// <summary>A decorator shows its replica by its cluster. If it wraps that too, it may be on any store.</summary>
     private bool MayBeOn(ILoomStore other) =>
         IsOn(other)
-        || (other is LoomStore bare && (store.Cluster is not LoomCluster cluster || cluster.Replica == bare.Replica));
+        || (other is IStoreView bare && (store.Cluster is not IStorePart cluster || cluster.Shared == bare.Shared));
 
     private RangeResult Fetch(ILoomStore source, RangeQuery query)
     {

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Loom.Testing;
 
-/// <summary>Puts a test store in the place of the store that an application has added with <c>AddLoom</c>.</summary>
+/// <summary>Puts a test store in the place of the store that an application has added with <c>AddLoom</c> or <c>AddLoomClient</c>.</summary>
 public static class LoomTestServiceCollectionExtensions
 {
     /// <summary>
@@ -42,6 +42,15 @@ public static class LoomTestServiceCollectionExtensions
         ServiceDescriptor? added = services.LastOrDefault(service =>
             service.ServiceType == typeof(ILoomReplica) && Equals(service.ServiceKey, name)
         );
+        if (
+            added is null
+            && services.Any(service => service.ServiceType == typeof(ILoomStore) && Equals(service.ServiceKey, name))
+        )
+        {
+            // AddLoomClient: the last registration counts, so the host makes no client.
+            return services.AddKeyedSingleton<ILoomStore>(name, (_, _) => process.Store);
+        }
+
         ServiceDescriptor timed = added switch
         {
             { IsKeyedService: false, ImplementationFactory: { } make } => ServiceDescriptor.Singleton(provider =>

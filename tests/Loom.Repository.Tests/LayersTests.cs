@@ -14,6 +14,7 @@ public sealed class LayersTests
     [
         ("Loom.Raft", typeof(RaftNode).Assembly),
         ("Loom.Store", typeof(LoomStore).Assembly),
+        ("Loom.Client", typeof(Client.LoomClient).Assembly),
         ("Loom.AspNetCore", typeof(LoomEndpointRouteBuilderExtensions).Assembly),
         ("Loom.Server", typeof(ExitCode).Assembly),
     ];

@@ -139,6 +139,16 @@ internal sealed class ImmediateNode : IRaftNode
     /// <inheritdoc/>
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
+        bool isReserved,
+        Raft.Proposals.ClientProposal client
+    ) => throw new NotSupportedException("This node has no sessions. Give a client a real store.");
+
+    /// <inheritdoc/>
+    public SessionOwner? OwnerOf(long session) => null;
+
+    /// <inheritdoc/>
+    public ValueTask<ProposalResult> ProposeAsync(
+        ReadOnlyMemory<byte> payload,
         CancellationToken cancellationToken = default
     ) => ProposeAsync(payload, isReserved: false, cancellationToken);
 

@@ -27,6 +27,7 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         using Activity? span = CallSpans.Start(context);
         try
         {
+            headers.RequireClusterIfNamed(context);
             headers.RequireLeaderIfAsked(context);
             await formation.PassAsync(context);
             TResponse response = await continuation(request, context);
@@ -71,6 +72,7 @@ internal sealed class EtcdCalls(HeaderSource headers, FormationGate formation, C
         CallMetrics.Counted call = metrics.Begin(context.Method, type);
         try
         {
+            headers.RequireClusterIfNamed(context);
             headers.RequireLeaderIfAsked(context);
             await stream();
             call.End(context.Status.StatusCode);

@@ -1,5 +1,7 @@
+using System.Globalization;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Raft;
 using Loom.Store;
 using Microsoft.Extensions.Primitives;
@@ -38,6 +40,25 @@ internal sealed class HeaderSource(ILoomReplica store)
         if (AsksForLeader(context) && !HasLeader)
         {
             throw EtcdError.Refused(LoomErrorCode.NoQuorum);
+        }
+    }
+
+    /// <summary>Another cluster may have taken the address that a client knows, or stand behind the same load balancer.</summary>
+    /// <exception cref="LoomException">Failed: the caller means another cluster.</exception>
+    public void RequireClusterIfNamed(ServerCallContext context)
+    {
+        if (
+            context.GetHttpContext().Request.Headers.TryGetValue(CallMetadata.Cluster, out StringValues named)
+            && !(
+                ulong.TryParse(named, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
+                && id == Current().ClusterId
+            )
+        )
+        {
+            throw new LoomException(
+                LoomErrorCode.Failed,
+                "This server is not in the cluster that the client means. Nothing was applied. Check the client's endpoints."
+            );
         }
     }
 

@@ -1,5 +1,6 @@
 using Grpc.Reflection;
 using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Clients;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
@@ -61,6 +62,7 @@ internal static class ApiServices
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();
         services.AddSingleton<ClusterStatusService>();
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DataService>(provider, store()));
         services.AddSingleton<GrpcHealthService>();
         services.AddSingleton(new ReflectionServiceImpl(GrpcServices.All));
         services.AddSingleton(new ReflectionV1ServiceImpl(GrpcServices.All));
@@ -88,6 +90,7 @@ internal static class ApiServices
         routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<AuditService>();
         routes.MapGrpcService<ClusterStatusService>();
+        routes.MapGrpcService<DataService>();
         routes.MapGrpcService<GrpcHealthService>();
         routes.MapGrpcService<ReflectionServiceImpl>();
         routes.MapGrpcService<ReflectionV1ServiceImpl>();

@@ -26,6 +26,7 @@ internal static class GrpcServices
         Admin.Protos.Events.Descriptor,
         Admin.Protos.Audit.Descriptor,
         Admin.Protos.Cluster.Descriptor,
+        Client.Protos.Data.Descriptor,
         Health.Protos.Health.Descriptor,
         ServerReflection.Descriptor,
         Grpc.Reflection.V1.ServerReflection.Descriptor,

@@ -51,7 +51,7 @@ internal static class CallCompletion
                 completion.Known,
                 completion.Id.Session == 0
                     ? null
-                    : $"write {completion.Id.Sequence} of this member's session {completion.Id.Session}"
+                    : $"write {completion.Id.Sequence} of {(request.Client is null ? "this member's" : "the client's")} session {completion.Id.Session}"
             );
             error.Waited = history is null ? TimeSpan.Zero : TimeSpan.FromTicks((now - request.Began) / 100);
             call.Fail(error);

@@ -1,6 +1,7 @@
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;
+using Loom.Raft.Sessions;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 
@@ -49,6 +50,9 @@ internal sealed class HostContext
     public CallQueue Reads { get; }
 
     public RaftMetrics Metrics { get; }
+
+    /// <summary>The applier's. Other threads only ask it for owners.</summary>
+    public SessionTable Sessions { get; } = new();
 
     /// <summary>The loop ends as soon as it sees this.</summary>
     public bool IsStopping => isStopping;

@@ -5,7 +5,6 @@ using Loom.Raft.Observers;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Rpc;
-using Loom.Raft.Sessions;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Host;
@@ -35,7 +34,7 @@ internal sealed class ObserverHost : RaftHost
         MemberId id = new(settings.Seed | 1);
         Board = new StatusBoard(id, new Configuration(PlacementGoal.Majority, [], []));
         core = new ObserverCore(OptionsOf(settings, id), Now);
-        apply = new Applier(machine, new SessionTable());
+        apply = new Applier(machine, Context.Sessions);
         CheckpointTaker checkpoints = new(
             apply,
             new CheckpointPace(Now, settings.Options.SnapshotCount),

@@ -1,5 +1,6 @@
 using Loom.Raft.Model;
 using Loom.Raft.Replica;
+using Loom.Raft.Sessions;
 
 namespace Loom.Raft.Host;
 
@@ -39,6 +40,9 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     public long Deadline => Now + (Context.Options.RequestTimeout.Ticks * 100);
 
     protected HostContext Context { get; } = new(settings);
+
+    /// <inheritdoc cref="SessionTable.OwnerOf"/>
+    public SessionOwner? OwnerOf(long session) => Context.Sessions.OwnerOf(session);
 
     /// <summary>Starts the threads.</summary>
     public abstract void Start(CancellationToken cancellationToken);

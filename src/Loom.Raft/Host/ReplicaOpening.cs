@@ -4,7 +4,6 @@ using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
-using Loom.Raft.Sessions;
 using Loom.Raft.Snapshots;
 using Microsoft.Extensions.Logging;
 
@@ -31,7 +30,7 @@ internal sealed class ReplicaOpening(
         bool isOpen = false;
         try
         {
-            Applier apply = new(machine, new SessionTable());
+            Applier apply = new(machine, context.Sessions);
             OpenedState opened = OpenState(apply, from.Log);
             isOpen = true;
             CheckState(opened, from.Log);

@@ -57,6 +57,9 @@ internal sealed class Pending
 
     public ProposalId Id { get; set; }
 
+    /// <summary>It belongs to the session of a client. It is followed only while its caller waits (P6).</summary>
+    public bool IsOfClient { get; init; }
+
     /// <summary>The encoded envelope; made once per id, so every attempt carries the same bytes.</summary>
     public ReadOnlyMemory<byte> Body { get; set; }
 

@@ -23,11 +23,11 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
 #endif
         switch (outcome.Kind)
         {
+            case EntryKind.OpenSession or EntryKind.Command when unsettled.Find(outcome.Id) is { } pending:
+                Finish(pending, outcome);
+                break;
             case EntryKind.OpenSession:
                 unsettled.Opened(outcome);
-                break;
-            case EntryKind.Command when unsettled.Find(outcome.Id) is { } command:
-                Finish(command, outcome);
                 break;
         }
     }
@@ -58,7 +58,7 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
 #endif
             if (responses.Decisions[i] is { } decision)
             {
-                ended |= decision.Verdict == SessionVerdict.SessionExpired;
+                ended |= decision.Verdict == SessionVerdict.SessionExpired && !pending.IsOfClient;
                 Finish(pending, index, decision);
             }
         }
@@ -84,6 +84,11 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                 unsettled.Complete(pending, 0, default, result);
                 unsettled.Settle(pending, applied: true, result with { Result = null });
                 break;
+            case ApplyVerdict.SessionExpired when pending.IsOfClient:
+                // No attempt of this replica applies any more. Only the client knows of its attempts elsewhere (P6).
+                unsettled.Complete(pending, RaftErrorCode.OutcomeLost, WriteOutcome.NotApplied, default);
+                unsettled.Settle(pending, applied: false, default);
+                break;
             case ApplyVerdict.SessionExpired:
                 unsettled.RestartSession();
                 break;
@@ -101,6 +106,9 @@ internal sealed class ProposalOutcomes(UnsettledProposals unsettled)
                 ProposalResult result = new(index, decision.Outcome, null, Deduplicated: true);
                 unsettled.Complete(pending, 0, default, result);
                 unsettled.Settle(pending, applied: true, result);
+                break;
+            case SessionVerdict.SessionExpired when pending.IsOfClient:
+                unsettled.Conclude(pending, RaftErrorCode.OutcomeLost);
                 break;
             case SessionVerdict.SessionExpired:
                 // It ended among the entries that were not applied here: what may have been in them before that is not

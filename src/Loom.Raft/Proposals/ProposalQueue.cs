@@ -14,19 +14,24 @@ internal sealed class ProposalQueue(ReplicaOptions options)
     public int Count => waiting.Count + restarted.Count;
 
     /// <summary>The reserve lets a full system still delete, compact and change members (S6).</summary>
-    public bool IsFull(ProposalRequest request)
+    /// <param name="request">What asks for a place.</param>
+    /// <param name="others">Proposals that take a place and are not in this queue.</param>
+    public bool IsFull(ProposalRequest request, int others)
     {
         bool reserved = request.Priority == ProposalPriority.Reserved;
         int places = options.MaxWaitingProposals + (reserved ? options.MaxWaitingProposals / 8 : 0);
         long room = options.MaxProposalQueueBytes + (reserved ? options.MaxProposalQueueBytes / 8 : 0);
-        return waiting.Count >= places || bytes + request.Payload.Length > room;
+        return waiting.Count + others >= places || bytes + request.Payload.Length > room;
     }
 
     public void Enqueue(Pending pending)
     {
-        bytes += pending.Payload.Length;
+        Hold(pending);
         waiting.Enqueue(pending);
     }
+
+    /// <summary>Counts its bytes until <see cref="Release"/>.</summary>
+    public void Hold(Pending pending) => bytes += pending.Payload.Length;
 
     /// <summary>Its bytes are counted already.</summary>
     public void Restart(Pending pending) => restarted.Enqueue(pending);

@@ -35,6 +35,9 @@ internal sealed class ProposalRequest(
 
     public object? Caller { get; } = caller;
 
+    /// <summary>Null: the write takes the next place in the session of this process.</summary>
+    public ClientProposal? Client { get; init; }
+
     /// <summary>When the caller asked, in ns. Only for reports.</summary>
     public long Began { get; init; }
 

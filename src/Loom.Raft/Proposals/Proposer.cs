@@ -56,7 +56,15 @@ internal sealed class Proposer
             return;
         }
 
-        unsettled.Add(request);
+        if (request.Client is { } client)
+        {
+            forwarder.Enqueue(unsettled.Add(request, client));
+        }
+        else
+        {
+            unsettled.Add(request);
+        }
+
         SweepAt = Math.Min(SweepAt, request.Deadline);
     }
 

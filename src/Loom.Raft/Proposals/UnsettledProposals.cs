@@ -3,8 +3,8 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Proposals;
 
 /// <summary>
-/// Every proposal of this process that is not settled: those that wait for a number, those that have one, and the entry
-/// that opens the session. A proposal ends here: its caller gets the result, and its number is settled.
+/// Every proposal of this process that is not settled: those that wait for a number, those that have one, those of
+/// clients, and the entry that opens the session. A proposal ends here: its caller gets the result, and its number is settled.
 /// </summary>
 /// <param name="options">Settings and bounds.</param>
 /// <param name="forwarder">Follows the attempts of each proposal until it is settled.</param>
@@ -24,24 +24,49 @@ internal sealed class UnsettledProposals(
     private readonly ProposalQueue queue = new(options);
     private readonly SessionOpening opening = new(options, firstNonce);
     private readonly List<Pending> drained = [];
+    private readonly Dictionary<ProposalId, Pending> ofClients = [];
 
     /// <summary>The session of this process, or 0.</summary>
     public long Session => opening.Session;
 
-    public long Count => queue.Count + (numbered.Next - numbered.Floor);
+    public long Count => queue.Count + (numbered.Next - numbered.Floor) + ofClients.Count;
 
     /// <summary>How a proposal of this session ended, while it is among the last 1,024 settled (P1).</summary>
     public SettledProposal? FindSettled(ProposalId id) => numbered.FindSettled(id);
 
     /// <summary>The unsettled proposal with this id, or null.</summary>
-    public Pending? Find(ProposalId id) => Session != 0 && id.Session == Session ? numbered.Find(id.Sequence) : null;
+    public Pending? Find(ProposalId id) =>
+        Session != 0 && id.Session == Session ? numbered.Find(id.Sequence) : ofClients.GetValueOrDefault(id);
 
-    public bool IsFull(ProposalRequest request) => queue.IsFull(request);
+    public bool IsFull(ProposalRequest request) => queue.IsFull(request, ofClients.Count);
 
     public void Add(ProposalRequest request)
     {
         Pending pending = Begin(EntryKind.Command, request.Payload, request);
         queue.Enqueue(pending);
+    }
+
+    /// <summary>A write that has its id from a client, so it is ready for the leader (P6).</summary>
+    public Pending Add(ProposalRequest request, in ClientProposal client)
+    {
+        // A client repeats a write only after it has given up the earlier call.
+        if (ofClients.GetValueOrDefault(client.Id) is { } earlier)
+        {
+            Conclude(earlier, RaftErrorCode.DeadlineExceeded);
+        }
+
+        Pending pending = new()
+        {
+            Kind = client.Kind,
+            Payload = request.Payload,
+            Request = request,
+            IsOfClient = true,
+            Id = client.Id,
+            Body = Envelope.Encode(client.Kind, client.Id, client.Floor, request.Payload.Span),
+        };
+        request.Pending = ofClients[client.Id] = pending;
+        queue.Hold(pending);
+        return pending;
     }
 
     /// <summary>
@@ -63,8 +88,8 @@ internal sealed class UnsettledProposals(
         return pending;
     }
 
-    /// <summary>The entry opens the session that this process waits for.</summary>
-    public bool Opens(in EnvelopeHeader header) => opening.IsOurs(header);
+    /// <summary>The entry opens a session that this process waits for: its own, or that of a client.</summary>
+    public bool Opens(in EnvelopeHeader header) => opening.IsOurs(header) || ofClients.ContainsKey(header.Id);
 
     /// <summary>An entry that opens a session was applied here; perhaps this process waits for it.</summary>
     public void Opened(in LocalOutcome outcome)
@@ -87,6 +112,8 @@ internal sealed class UnsettledProposals(
             }
         }
 
+        // An opening of a client is not asked for. It is sent again, and opens another session.
+        ids.AddRange(ofClients.Keys.Where(static id => id.Session != 0));
         return new SessionInquiry(ids, opening.Owner);
     }
 
@@ -118,8 +145,15 @@ internal sealed class UnsettledProposals(
     public void Settle(Pending pending, bool applied, in ProposalResult result)
     {
         forwarder.Forget(pending, PendingState.Settled);
-        numbered.Settle(pending, pending.Id.Sequence, applied, result);
         queue.Release(pending);
+        if (pending.IsOfClient)
+        {
+            ofClients.Remove(pending.Id);
+        }
+        else
+        {
+            numbered.Settle(pending, pending.Id.Sequence, applied, result);
+        }
     }
 
     /// <summary>
@@ -138,7 +172,7 @@ internal sealed class UnsettledProposals(
             pending.State = PendingState.Settled;
             queue.Release(pending);
         }
-        else if (pending.NoOpenAttempt)
+        else if (pending.NoOpenAttempt || pending.IsOfClient)
         {
             Settle(pending, applied: false, default);
         }
@@ -188,6 +222,12 @@ internal sealed class UnsettledProposals(
         if (opening.Pending is { } entry)
         {
             act(arguments, entry);
+        }
+
+        // A dictionary allows removals during a walk, and the function adds nothing.
+        foreach (Pending pending in ofClients.Values)
+        {
+            act(arguments, pending);
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Loom.Raft.Model;
 
 namespace Loom.Raft.Sessions;
@@ -21,6 +22,10 @@ internal sealed class SessionTable
 
     /// <summary>Ascending by id: ids are log indexes, so a new one goes to the end.</summary>
     private readonly List<Session> sessions = [];
+    private volatile ImmutableSortedDictionary<long, SessionOwner> owners = ImmutableSortedDictionary<
+        long,
+        SessionOwner
+    >.Empty;
     private Session? oldest;
     private Session? newest;
     private int outcomes;
@@ -41,6 +46,9 @@ internal sealed class SessionTable
 
     /// <summary>Outcomes that are kept, of all sessions.</summary>
     public int OutcomeCount => outcomes;
+
+    /// <summary>Who opened a session; null: it is not open here. Of all members, only this one is safe from any thread.</summary>
+    public SessionOwner? OwnerOf(long session) => owners.TryGetValue(session, out SessionOwner owner) ? owner : null;
 
     /// <summary>
     /// Ends the sessions that were unused for an hour of cluster time (P2). For every entry, whatever its kind.
@@ -67,6 +75,7 @@ internal sealed class SessionTable
         }
 
         Insert(new Session(index, owner) { LastUsed = clusterTime });
+        owners = owners.SetItem(index, owner);
     }
 
     /// <summary>
@@ -165,6 +174,9 @@ internal sealed class SessionTable
             outcomes += session.Window.Count;
             Insert(session);
         }
+
+        // In one step: a reader must not take a session that is still to be inserted for one that has ended.
+        owners = read.ToImmutableSortedDictionary(static session => session.Id, static session => session.Owner);
     }
 
     /// <summary>128-bit hash of the canonical bytes.</summary>
@@ -290,6 +302,7 @@ internal sealed class SessionTable
     {
         outcomes -= session.Window.Count;
         sessions.RemoveAt(PlaceOf(session.Id));
+        owners = owners.Remove(session.Id);
         Unlink(session);
     }
 

@@ -86,7 +86,7 @@ internal sealed class TlsFiles
             ServerCertificateContext = material.Certificate,
             ClientCertificateRequired = TlsCheck.AsksForCertificate(Options),
             EnabledSslProtocols = Options.Protocols,
-            CipherSuitesPolicy = Suites(),
+            CipherSuitesPolicy = SuitesOf(Options),
             CertificateChainPolicy = ChainPolicy(material.Authorities),
             // A resumed session would stand on the certificates and the CA of the day it began.
             AllowTlsResume = !TlsCheck.AsksForCertificate(Options),
@@ -108,7 +108,7 @@ internal sealed class TlsFiles
             TargetHost = host,
             ClientCertificateContext = material.Certificate,
             EnabledSslProtocols = Options.Protocols,
-            CipherSuitesPolicy = Suites(),
+            CipherSuitesPolicy = SuitesOf(Options),
             CertificateChainPolicy = ChainPolicy(material.Authorities),
             AllowTlsResume = false,
             AllowRenegotiation = false,
@@ -135,9 +135,9 @@ internal sealed class TlsFiles
         return policy;
     }
 
-    private CipherSuitesPolicy? Suites()
+    public static CipherSuitesPolicy? SuitesOf(TlsOptions options)
     {
-        if (Options.CipherSuites.Count == 0)
+        if (options.CipherSuites.Count == 0)
         {
             return null;
         }
@@ -150,7 +150,7 @@ internal sealed class TlsFiles
         // CA1416: the one system that cannot is Windows, and a list that cannot be honoured must not be ignored: it
         // throws there.
 #pragma warning disable CA1416
-        return new CipherSuitesPolicy([.. Options.CipherSuites, .. always]);
+        return new CipherSuitesPolicy([.. options.CipherSuites, .. always]);
 #pragma warning restore CA1416
     }
 

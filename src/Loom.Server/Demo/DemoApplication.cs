@@ -3,7 +3,7 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Store;
 
 namespace Loom.Server.Demo;

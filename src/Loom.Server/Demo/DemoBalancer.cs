@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Raft;
 using Loom.Store;
 

@@ -40,6 +40,9 @@ internal sealed class CallerAccess
         this.identity = identity;
     }
 
+    /// <summary>The place of this caller's one write in the session of a client. Null: the member numbers the writes.</summary>
+    private ClientWrite? Write { get; init; }
+
     /// <summary>What is called.</summary>
     public StoreReplica Replica { get; }
 
@@ -64,6 +67,9 @@ internal sealed class CallerAccess
 
     /// <summary>The access of another identity to the same replica.</summary>
     public CallerAccess As(LoomIdentity caller) => new(Replica, Passwords, caller);
+
+    /// <summary>The access of the same identity, for one write in the session of a client.</summary>
+    public CallerAccess For(ClientWrite write) => new(Replica, Passwords, identity) { Write = write };
 
     /// <summary>
     /// Only the embedding process can dispose of the store, so only its calls are mistakes afterwards. Any other caller
@@ -100,6 +106,7 @@ internal sealed class CallerAccess
         RequireKeys(command);
         return Replica.ProposeAsync(
             identity is null ? command : command with { Caller = Caller.Anonymous },
+            Write,
             cancellationToken
         );
     }
@@ -160,7 +167,9 @@ internal sealed class CallerAccess
             {
                 return await ProposeAsync(Sign(command, caller), caller, cancellationToken).ConfigureAwait(false);
             }
-            catch (LoomException exception) when (tries < MaxTries && IsAuthorizedAgain(exception, caller)) { }
+            // The session keeps a refusal of apply. So a client repeats the write itself, under its next number (P6).
+            catch (LoomException exception)
+                when (tries < MaxTries && Write?.Settled is null && IsAuthorizedAgain(exception, caller)) { }
         }
     }
 
@@ -327,7 +336,7 @@ internal sealed class CallerAccess
             }
         }
 
-        return await Replica.ProposeAsync(command, cancellationToken).ConfigureAwait(false);
+        return await Replica.ProposeAsync(command, Write, cancellationToken).ConfigureAwait(false);
     }
 
     private static LoomException Refuse(

@@ -266,6 +266,11 @@ internal sealed class LeaderServiceRunner<
         public static Candidate Of(ILoomStore store)
         {
             LoomStatus status = store.StatusNow();
+            if (status.Client is var (name, datacenter))
+            {
+                return new Candidate(name, datacenter);
+            }
+
             Raft.Member? self = status.Configuration.Find(status.Raft.MemberId);
             return new Candidate(
                 self?.Name ?? status.Raft.MemberId.ToString(),

@@ -98,7 +98,7 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         Keys.Bind(configuration, options, errors);
     }
 
-    private static TlsOptions Tls(IConfigurationSection section, List<string> errors)
+    public static TlsOptions Tls(IConfigurationSection section, List<string> errors)
     {
         TlsOptions tls = new();
         TlsKeys.Bind(section, tls, errors);

@@ -19,7 +19,7 @@ public static class LoomConfigurationBuilderExtensions
     /// (<see cref="LoomConfigurationOptions"/>).</exception>
     public static IConfigurationBuilder AddLoom(
         this IConfigurationBuilder builder,
-        ILoomReplica store,
+        ILoomStore store,
         string prefix,
         Action<LoomConfigurationOptions>? configure = null
     )

@@ -9,7 +9,7 @@ namespace Loom.Store.Hosting;
 /// </summary>
 /// <param name="options">Whose keys.</param>
 /// <param name="store">Null: it comes later.</param>
-internal sealed class StoreConfigurationProvider(LoomConfigurationOptions options, ILoomReplica? store)
+internal sealed class StoreConfigurationProvider(LoomConfigurationOptions options, ILoomStore? store)
     : ConfigurationProvider,
         IDisposable
 {
@@ -22,7 +22,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     private Task? following;
 
     /// <exception cref="LoomException">It cannot be read; the provider waits for the next call.</exception>
-    public void Attach(ILoomReplica opened)
+    public void Attach(ILoomStore opened)
     {
         store = opened;
         try
@@ -38,7 +38,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         Announce();
     }
 
-    /// <summary>Synchronous, as configuration is: a read of this process's own replica.</summary>
+    /// <summary>Synchronous, as configuration is: a client blocks its thread for the read.</summary>
     public override void Load()
     {
         if (store is not { } known)
@@ -66,7 +66,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     public void Dispose() => stop.Cancel();
 
     /// <summary>Takes over what comes after a revision; 0: nothing could be read yet.</summary>
-    private async Task FollowAsync(ILoomReplica known, Revision from, CancellationToken stopped)
+    private async Task FollowAsync(ILoomStore known, Revision from, CancellationToken stopped)
     {
         bool wasOpen = false;
         try
@@ -95,7 +95,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         catch (OperationCanceledException) { }
     }
 
-    private async Task<LoomException> WatchAsync(ILoomReplica known, Revision from, CancellationToken stopped)
+    private async Task<LoomException> WatchAsync(ILoomStore known, Revision from, CancellationToken stopped)
     {
         try
         {
@@ -117,7 +117,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     }
 
     /// <summary>Null: it was read.</summary>
-    private LoomException? ReadAgain(ILoomReplica known, ref Revision from)
+    private LoomException? ReadAgain(ILoomStore known, ref Revision from)
     {
         try
         {
@@ -132,11 +132,11 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
     }
 
     /// <summary>Configuration may outlive its store. To it, a store that is disposed of has stopped.</summary>
-    private RangeResult ReadRange(ILoomReplica known)
+    private RangeResult ReadRange(ILoomStore known)
     {
         try
         {
-            return known.Range(new RangeQuery(range));
+            return known.RangeNow(new RangeQuery(range));
         }
         catch (ObjectDisposedException)
         {
@@ -144,7 +144,7 @@ internal sealed class StoreConfigurationProvider(LoomConfigurationOptions option
         }
     }
 
-    private Revision ReadAll(ILoomReplica known, bool isLoad)
+    private Revision ReadAll(ILoomStore known, bool isLoad)
     {
         RangeResult read = ReadRange(known);
         lock (gate)

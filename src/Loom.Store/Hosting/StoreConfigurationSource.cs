@@ -11,7 +11,7 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options)
 {
     private readonly Lock gate = new();
     private readonly List<StoreConfigurationProvider> providers = [];
-    private ILoomReplica? store;
+    private ILoomStore? store;
 
     /// <inheritdoc cref="LoomConfigurationOptions.HoldsStart"/>
     public bool HoldsStart => options.HoldsStart;
@@ -34,7 +34,7 @@ internal sealed class StoreConfigurationSource(LoomConfigurationOptions options)
     /// The store is open: providers that were built before are filled now. After an exception it may be called again.
     /// </summary>
     /// <exception cref="LoomException">It serves nothing, or a value is no text.</exception>
-    public void Attach(ILoomReplica opened)
+    public void Attach(ILoomStore opened)
     {
         while (true)
         {

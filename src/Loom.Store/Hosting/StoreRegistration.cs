@@ -23,6 +23,7 @@ internal static class StoreRegistration
         string key = KeyOf(name);
         if (!services.Any(service => service.ServiceType == typeof(StoreStart) && key.Equals(service.ServiceKey)))
         {
+            AddQueues(services, name);
             AddOptions(services, name);
             AddStore(services, name);
             AddHealthChecks(services, name);
@@ -45,6 +46,27 @@ internal static class StoreRegistration
         return builder;
     }
 
+    /// <summary>What a replica and a client have in common. It comes before the store itself is added.</summary>
+    /// <exception cref="InvalidOperationException">The name has a store of the other kind.</exception>
+    public static void AddQueues(IServiceCollection services, string? name)
+    {
+        if (services.Any(service => service.ServiceType == typeof(StoreName) && KeyOf(name).Equals(service.ServiceKey)))
+        {
+            throw new InvalidOperationException(
+                "A replica and a client cannot be the same store. Nothing was added. Remove one, or give it another name with AddKeyedLoom or AddKeyedLoomClient."
+            );
+        }
+
+        services.AddKeyedSingleton<StoreName>(KeyOf(name));
+        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, queue) =>
+            LoomBuilder.QueueIn(provider, $"{queue}")
+        );
+        if (name is null)
+        {
+            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<LoomJobs>(LoomBuilder.DefaultQueue));
+        }
+    }
+
     private static void AddOptions(IServiceCollection services, string? name)
     {
         OptionsBuilder<LoomOptions> options = services.AddOptions<LoomOptions>(KeyOf(name));
@@ -65,12 +87,8 @@ internal static class StoreRegistration
     {
         string key = KeyOf(name);
         services.AddKeyedSingleton<StoreStart>(key);
-        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, queue) =>
-            LoomBuilder.QueueIn(provider, $"{queue}")
-        );
         if (name is null)
         {
-            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<LoomJobs>(LoomBuilder.DefaultQueue));
             services.TryAddSingleton<ILoomReplica>(provider => StartOf(provider, name).Store);
             services.TryAddSingleton<ILoomStore>(provider => provider.GetRequiredService<ILoomReplica>());
         }
@@ -112,4 +130,7 @@ internal static class StoreRegistration
 
     private static StoreStart StartOf(IServiceProvider provider, string? name) =>
         provider.GetRequiredKeyedService<StoreStart>(KeyOf(name));
+
+    /// <summary>Marks a name as taken.</summary>
+    private sealed class StoreName;
 }

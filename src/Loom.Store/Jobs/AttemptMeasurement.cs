@@ -13,7 +13,7 @@ internal sealed class AttemptMeasurement(JobMetrics metrics, HeldJob held)
     public static AttemptMeasurement? Begin(HeldJob held)
     {
         // A decorator of the store passes this property on.
-        if (held.Store.Maintenance is not LoomMaintenance { JobMetrics: { IsEnabled: true } metrics })
+        if (held.Store.Maintenance is not IMeasuresJobs { JobMetrics: { IsEnabled: true } metrics })
         {
             return null;
         }

@@ -194,7 +194,7 @@ internal sealed class Claimer(WorkerParts worker)
     {
         public static Self Of(LoomStatus status, JobWorkerOptions options)
         {
-            Raft.Member? member = status.Configuration.Find(status.Raft.MemberId);
+            Raft.Member? member = status.Client is null ? status.Configuration.Find(status.Raft.MemberId) : null;
             return new Self(
                 options.Name ?? (member is null ? Environment.MachineName : $"{member.Name}@{member.Datacenter}"),
                 status.Epoch

@@ -12,7 +12,7 @@ using Loom.Store.Watch;
 namespace Loom.Store.Replica;
 
 /// <summary>
-/// What a call asks of the replica: <see cref="Check"/>, <see cref="ProposeAsync"/> and <c>WaitAsync</c>. Faults
+/// What a call asks of the replica: <see cref="Check"/>, <see cref="ProposeAsync(Command, CancellationToken)"/> and <c>WaitAsync</c>. Faults
 /// of the node become exceptions here, with what to do in the message.
 /// </summary>
 internal sealed partial class StoreReplica
@@ -50,7 +50,15 @@ internal sealed partial class StoreReplica
     }
 
     /// <summary>Proposes a command that was checked and permitted, if there is space and no alarm stops it.</summary>
-    public ValueTask<ProposalResult> ProposeAsync(Command command, CancellationToken cancellationToken)
+    public ValueTask<ProposalResult> ProposeAsync(Command command, CancellationToken cancellationToken) =>
+        ProposeAsync(command, null, cancellationToken);
+
+    /// <summary>As above. With <paramref name="write"/>, it is proposed in the session of a client.</summary>
+    public ValueTask<ProposalResult> ProposeAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
+    )
     {
         if (!Reads.IsAffordable(command))
         {
@@ -70,13 +78,14 @@ internal sealed partial class StoreReplica
         long reserve =
             command is TransactionCommand { Transaction: var own } && JobKeyForm.AddsBacklog(own) ? JobReserveBytes : 0;
         return (cost == 0 || HasSpace(cost + reserve)) && AlarmRule.Stops(Machine.Current.Alarms, command) == 0
-            ? ProposeCheckedAsync(command, cancellationToken)
-            : ProposeIfAdmittedAsync(command, cost, reserve, cancellationToken);
+            ? ProposeCheckedAsync(command, write, cancellationToken)
+            : ProposeIfAdmittedAsync(command, write, cost, reserve, cancellationToken);
     }
 
     /// <summary>There is no space, or an alarm: that may end, and else the caller is told.</summary>
     private async ValueTask<ProposalResult> ProposeIfAdmittedAsync(
         Command command,
+        ClientWrite? write,
         long cost,
         long reserve,
         CancellationToken cancellationToken
@@ -99,7 +108,7 @@ internal sealed partial class StoreReplica
             }
         }
 
-        return await ProposeCheckedAsync(command, cancellationToken).ConfigureAwait(false);
+        return await ProposeCheckedAsync(command, write, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits until a local read of the whole state gives what the consistency promises. To be awaited once.</summary>
@@ -143,6 +152,9 @@ internal sealed partial class StoreReplica
         ThrowIfClosed();
         return BarrierAsync(lease: null, 0, cancellationToken);
     }
+
+    /// <inheritdoc cref="ClientWrite.OpenSessionAsync"/>
+    public ValueTask<long> OpenSessionAsync(ReadOnlySpan<byte> secret) => ClientWrite.OpenSessionAsync(node, secret);
 
     public async ValueTask TransferLeadershipAsync(MemberId target, CancellationToken cancellationToken)
     {
@@ -242,7 +254,11 @@ internal sealed partial class StoreReplica
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<ProposalResult> ProposeCheckedAsync(Command command, CancellationToken cancellationToken)
+    private async ValueTask<ProposalResult> ProposeCheckedAsync(
+        Command command,
+        ClientWrite? write,
+        CancellationToken cancellationToken
+    )
     {
         byte[] payload = CommandWriter.Encode(
             await features.FitAsync(command, cancellationToken).ConfigureAwait(false)
@@ -262,8 +278,10 @@ internal sealed partial class StoreReplica
         ProposalResult response;
         try
         {
-            response = await node.ProposeAsync(payload, isReserved: SpaceCost.Of(command) == 0, cancellationToken)
-                .ConfigureAwait(false);
+            bool isReserved = SpaceCost.Of(command) == 0;
+            response = write is null
+                ? await node.ProposeAsync(payload, isReserved, cancellationToken).ConfigureAwait(false)
+                : await write.ProposeAsync(node, payload, isReserved).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {

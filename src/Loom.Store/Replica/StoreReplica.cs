@@ -60,7 +60,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         Renewals = new LeaseRenewals(ProposeAsync);
         ILogger log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");
         trimming = new IndexTrimming(machine, log);
-        maintenance = new MaintenanceLoop(node, machine, options, ProposeCheckedAsync, freeDiskBytes, time, log);
+        maintenance = new MaintenanceLoop(
+            node,
+            machine,
+            options,
+            (command, token) => ProposeCheckedAsync(command, null, token),
+            freeDiskBytes,
+            time,
+            log
+        );
         watches = new WatchDispatcher(
             machine.Watches,
             () => node.Status.Failure,

@@ -20,9 +20,9 @@ internal sealed class PerUser<
 
     public T Of(ILoomStore store)
     {
-        if (store is not LoomStore { IsView: true } view)
+        if (store is not IStoreView { IsView: true } view)
         {
-            object process = store is LoomStore own ? own.Replica : store;
+            object process = store.Shared();
             return ofProcesses.TryGetValue(process, out T? known)
                 ? known
                 : ofProcesses.GetValue(process, _ => create());
@@ -30,7 +30,7 @@ internal sealed class PerUser<
 
         // A caller that this replica does not know shares nothing. The store checks each of its writes.
         return view.FindUser() is var (name, rights)
-            ? ofReplicas.GetValue(view.Replica, static _ => new Users()).Get(name, rights, create)
+            ? ofReplicas.GetValue(view.Shared, static _ => new Users()).Get(name, rights, create)
             : create();
     }
 

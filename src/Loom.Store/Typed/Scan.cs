@@ -50,7 +50,7 @@ internal static class Scan
             {
                 return reader.Range(query with { Limit = keys, MaxBytes = keys == 1 ? 0 : MaxStepBytes });
             }
-            catch (ResponseTooLargeException)
+            catch (LoomException large) when (large.Code == LoomErrorCode.ResponseTooLarge)
             {
                 keys = Math.Max(1, keys / 4);
             }

@@ -16,8 +16,7 @@ internal sealed class WriteOrder
     // Lets all other writes pass without the lock.
     private volatile bool hasLines;
 
-    public static WriteOrder Of(ILoomStore store) =>
-        OfReplicas.GetValue(store is LoomStore own ? own.Replica : store, static _ => new WriteOrder());
+    public static WriteOrder Of(ILoomStore store) => OfReplicas.GetValue(store.Shared(), static _ => new WriteOrder());
 
     /// <summary>Starts a write that needs no lease first, at once unless an earlier write of its key is waiting.</summary>
     public ValueTask<T> SendAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct) =>

@@ -62,10 +62,19 @@ internal sealed class ConsensusLoop(RaftNodeOptions options, int voters)
     }
 
     /// <exception cref="RaftException">The response of the member.</exception>
-    public ProposalResult Propose(SteppedMember member, ReadOnlyMemory<byte> payload, ProposalPriority priority)
+    public ProposalResult Propose(
+        SteppedMember member,
+        ReadOnlyMemory<byte> payload,
+        ProposalPriority priority,
+        ClientProposal? client = null
+    )
     {
         Call<ProposalResult> call = member.Calls.Proposals.Rent();
-        return Ask(member, call, new ProposalRequested(new ProposalRequest(payload, Deadline, priority, call)));
+        return Ask(
+            member,
+            call,
+            new ProposalRequested(new ProposalRequest(payload, Deadline, priority, call) { Client = client })
+        );
     }
 
     /// <summary>

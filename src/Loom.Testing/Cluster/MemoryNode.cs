@@ -58,6 +58,14 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
             : new(writes.Send(() => RunIfAlive(() => Write(payload, priority))));
     }
 
+    public ValueTask<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> payload, bool isReserved, ClientProposal client)
+    {
+        ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
+        return CallAsync(() => loop.Propose(member, payload, priority, client), CancellationToken.None);
+    }
+
+    public Raft.Sessions.SessionOwner? OwnerOf(long session) => member.Sessions.OwnerOf(session);
+
     public ValueTask<long> ReadIndexAsync(CancellationToken cancellationToken = default) =>
         CallAsync(
             () =>

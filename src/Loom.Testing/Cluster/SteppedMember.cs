@@ -29,7 +29,7 @@ internal sealed class SteppedMember
         Disk = disk;
         RecoveredLog found = disk.Open();
         log = found.Log;
-        applier = new Applier(new StampedMachine(Machine, time), new SessionTable());
+        applier = new Applier(new StampedMachine(Machine, time), Sessions);
         OpenedState opened = applier.Open(new StateOrigin(MemberDisk.ClusterId, Id, log.BaseIndex, log.LastIndex));
 
         // Fixed seeds: the same test has the same leaders in every run.
@@ -69,6 +69,8 @@ internal sealed class SteppedMember
     }
 
     public MemberDisk Disk { get; }
+
+    public SessionTable Sessions { get; } = new();
 
     public RpcHandlers RpcHandlers { get; } = new();
 

@@ -102,7 +102,7 @@ public sealed partial class PagesTests
             .Select(path => Path.GetRelativePath(TestRun.Repository, path).Replace('\\', '/'));
 
     private static string Place(string name) =>
-        name.Split('/')[0] is "Raft" or "Store" or "AspNetCore" or "Server" ? "Loom." + name : "/" + name;
+        name.Split('/')[0] is "Raft" or "Store" or "Client" or "AspNetCore" or "Server" ? "Loom." + name : "/" + name;
 
     private static string Read(string file) => File.ReadAllText(Path.Combine(TestRun.Repository, file));
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
+using Loom.Client.Translation;
 using Loom.Raft;
 using Loom.Store;
 
@@ -12,9 +13,9 @@ namespace Loom.AspNetCore.Etcd.Translation;
 /// </summary>
 internal static class EtcdError
 {
-    public const string CodeTrailer = "loom-code";
-    public const string OutcomeTrailer = "loom-outcome";
-    public const string MessageTrailer = "loom-message-bin";
+    public const string CodeTrailer = CallMetadata.CodeTrailer;
+    public const string OutcomeTrailer = CallMetadata.OutcomeTrailer;
+    public const string MessageTrailer = CallMetadata.MessageTrailer;
 
     public const string NoLeader = "etcdserver: no leader";
     public const string LeaderChanged = "etcdserver: leader changed";

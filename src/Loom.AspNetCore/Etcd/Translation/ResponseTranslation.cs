@@ -54,8 +54,9 @@ internal static class ResponseTranslation
 
     /// <summary>
     /// Inside, each operation's header holds only the revision, and a nested transaction's holds nothing.
+    /// The response to Loom.Client has no header, and its nested transactions have their revisions.
     /// </summary>
-    public static Wire.TxnResponse Txn(Wire.TxnRequest request, TransactionResult result, Wire.ResponseHeader header)
+    public static Wire.TxnResponse Txn(Wire.TxnRequest request, TransactionResult result, Wire.ResponseHeader? header)
     {
         Wire.TxnResponse response = new() { Header = header, Succeeded = result.Succeeded };
         if (result.Deduplicated)
@@ -67,13 +68,13 @@ internal static class ResponseTranslation
         RepeatedField<Wire.RequestOp> operations = result.Succeeded ? request.Success : request.Failure;
         for (int i = 0; i < result.Results.Count; i++)
         {
-            response.Responses.Add(Operation(operations[i], result.Results[i]));
+            response.Responses.Add(Operation(operations[i], result.Results[i], isEtcd: header is not null));
         }
 
         return response;
     }
 
-    private static Wire.ResponseOp Operation(Wire.RequestOp request, OperationResult result)
+    private static Wire.ResponseOp Operation(Wire.RequestOp request, OperationResult result, bool isEtcd)
     {
         switch (result)
         {
@@ -89,7 +90,9 @@ internal static class ResponseTranslation
                     ResponseDeleteRange = Delete(request.RequestDeleteRange, delete, RevisionOnly(delete.Revision)),
                 };
             case TransactionResult nested:
-                return new Wire.ResponseOp { ResponseTxn = Txn(request.RequestTxn, nested, new Wire.ResponseHeader()) };
+                Wire.TxnResponse inner = Txn(request.RequestTxn, nested, isEtcd ? new Wire.ResponseHeader() : null);
+                inner.Header ??= RevisionOnly(nested.Revision);
+                return new Wire.ResponseOp { ResponseTxn = inner };
             default:
                 throw new InvalidOperationException(
                     $"an operation returned {result.GetType().Name}, which etcd's API cannot say"

@@ -88,7 +88,7 @@ internal static class WatchTranslation
     }
 
     /// <summary>Of a delete etcd says the key and the revision, and nothing else.</summary>
-    private static Wire.Event Event(WatchEvent change)
+    public static Wire.Event Event(WatchEvent change)
     {
         Wire.Event said = change.Kind switch
         {

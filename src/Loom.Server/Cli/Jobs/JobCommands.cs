@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Server.Errors;
 using Loom.Store;
 using Wire = Loom.AspNetCore.Etcd.Protos;

@@ -1,0 +1,205 @@
+using Grpc.Core;
+using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Protos;
+using Loom.Store;
+using Loom.Store.Commands;
+using Loom.Store.Replica;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.AspNetCore.Clients;
+
+/// <summary>The reads and writes of Loom.Client. As in <see cref="KvService"/>, the store bounds their time.</summary>
+internal sealed class DataOperations(ResponseBudget responses)
+{
+    private static readonly long MostSeconds = (long)TimeSpan.MaxValue.TotalSeconds;
+
+    public async Task<ReadResponse> ReadAsync(ILoomReplica caller, ReadRequest request, ServerCallContext context)
+    {
+        ReadConsistency consistency = ConsistencyOf(request);
+        await caller.ReachAsync(new Revision(request.MinRevision), context.CancellationToken);
+        if (request.Range is { } range)
+        {
+            RangeQuery query = RequestTranslation.Range(range);
+            RangeResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
+                caller.RangeAsync(query with { MaxBytes = bytes }, consistency, CancellationToken.None)
+            );
+            ReadResponse response = new() { Revision = read.Revision.Number, Range = new Wire.RangeResponse() };
+            ResponseTranslation.Fill(response.Range, read);
+            return response;
+        }
+
+        if (request.Txn is { } txn)
+        {
+            Transaction transaction = TransactionOf(txn, isWrite: false);
+            TransactionResult read = await WithinBudgetAsync(context, request.MaxBytes, isWrite: false, bytes =>
+                caller.TransactAsync(transaction with { MaxBytes = bytes }, consistency, CancellationToken.None)
+            );
+            return new ReadResponse { Revision = read.Revision.Number, Txn = ResponseTranslation.Txn(txn, read, null) };
+        }
+
+        if (consistency.IsLinearizable)
+        {
+            return new ReadResponse { Revision = (await caller.ReadBarrierAsync(CancellationToken.None)).Number };
+        }
+
+        await caller.Auth.RequireUserAsync(CancellationToken.None);
+        return new ReadResponse { Revision = caller.Status.Revision.Number };
+    }
+
+    /// <summary>A response holds for all attempts of the client, and an error only for this one (P6).</summary>
+    public async Task<WriteResponse> WriteAsync(ILoomReplica caller, WriteRequest request, ServerCallContext context)
+    {
+        ClientWrite attempt = new(request.Secret.Span, request.Session, request.Sequence, request.Floor);
+        try
+        {
+            return await ApplyAsync(caller.For(attempt), request.Write ?? new StoreWrite(), context);
+        }
+        catch (LoomException) when (attempt.HasNoSession)
+        {
+            return new WriteResponse { NoSession = true };
+        }
+        catch (LoomException error) when (attempt.Settled is { } outcome)
+        {
+            return outcome.Code == 0
+                ? throw new OutcomeUnknownException(
+                    error.Code,
+                    $"The write was applied, and then this happened: {error.Text}",
+                    error
+                )
+                : new WriteResponse
+                {
+                    Revision = outcome.Revision,
+                    Refusal = new Refusal { Code = (int)error.Code, Message = error.Text },
+                };
+        }
+    }
+
+    private async ValueTask<WriteResponse> ApplyAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
+    {
+        switch (write.WriteCase)
+        {
+            case StoreWrite.WriteOneofCase.Put:
+                PutResult put = await caller.PutAsync(RequestTranslation.Put(write.Put), CancellationToken.None);
+                Wire.KeyValue? previous = put.Previous is null ? null : ResponseTranslation.Pair(put.Previous);
+                return new()
+                {
+                    Revision = put.Revision.Number,
+                    Deduplicated = put.Deduplicated,
+                    Put = new() { PrevKv = previous },
+                };
+            case StoreWrite.WriteOneofCase.Delete:
+                return await DeleteAsync(caller, write, context);
+            case StoreWrite.WriteOneofCase.Txn:
+                return await TransactAsync(caller, write, context);
+            case StoreWrite.WriteOneofCase.Grant when write.Grant.ID != 0:
+                TimeSpan time = TimeSpan.FromSeconds(Math.Clamp(write.Grant.TTL, 0, MostSeconds));
+                LeaseGrant lease = await caller.Leases.GrantAsync(time, write.Grant.ID, CancellationToken.None);
+                return new() { Revision = lease.Revision.Number, GrantedSeconds = (long)lease.TimeToLive.TotalSeconds };
+            case StoreWrite.WriteOneofCase.Revoke:
+                return new()
+                {
+                    Revision = (await caller.Leases.RevokeAsync(write.Revoke.ID, CancellationToken.None)).Number,
+                };
+            case StoreWrite.WriteOneofCase.Compact:
+                Revision to = new(write.Compact.Revision);
+                Revision now = await caller.Maintenance.CompactAsync(
+                    to,
+                    write.Compact.Physical,
+                    CancellationToken.None
+                );
+                return new() { Revision = now.Number };
+            default:
+                throw Invalid("The request has no write that this server knows, or a grant without an id");
+        }
+    }
+
+    private async ValueTask<WriteResponse> DeleteAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
+    {
+        DeleteOperation delete = RequestTranslation.Delete(write.Delete);
+        DeleteResult result = await WithinBudgetAsync(context, write.MaxBytes, isWrite: true, bytes =>
+            caller.DeleteAsync(delete with { MaxBytes = bytes }, CancellationToken.None)
+        );
+        return new WriteResponse
+        {
+            Revision = result.Revision.Number,
+            Deduplicated = result.Deduplicated,
+            Delete = new() { Deleted = result.Deleted, PrevKvs = { result.Previous.Select(ResponseTranslation.Pair) } },
+        };
+    }
+
+    private async ValueTask<WriteResponse> TransactAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
+    {
+        Transaction transaction = TransactionOf(write.Txn, isWrite: true);
+        TransactionResult result = await WithinBudgetAsync(context, write.MaxBytes, isWrite: true, bytes =>
+            caller.TransactAsync(transaction with { MaxBytes = bytes }, null, CancellationToken.None)
+        );
+        return new WriteResponse
+        {
+            Revision = result.Revision.Number,
+            Deduplicated = result.Deduplicated,
+            Txn = result.Deduplicated
+                ? new() { Succeeded = result.Succeeded }
+                : ResponseTranslation.Txn(write.Txn, result, null),
+        };
+    }
+
+    /// <summary>Runs a call with a limit for its response: first a small one, then one that the budget has granted.</summary>
+    private async ValueTask<T> WithinBudgetAsync<T>(
+        ServerCallContext context,
+        long allowed,
+        bool isWrite,
+        Func<long, ValueTask<T>> run
+    )
+    {
+        try
+        {
+            return await RunAsync(ResponseBudget.SmallBytes);
+        }
+        catch (ResponseTooLargeException large)
+        {
+            // A write was not proposed.
+            return await (
+                isWrite
+                    ? responses.WriteAsync(context, large.Bytes, RunAsync)
+                    : responses.ReadAsync(context, large.Bytes, RunAsync)
+            );
+        }
+
+        ValueTask<T> RunAsync(long granted) => allowed <= 0 || granted < allowed ? run(granted) : RunAsAllowedAsync();
+
+        async ValueTask<T> RunAsAllowedAsync()
+        {
+            try
+            {
+                return await run(allowed);
+            }
+            catch (ResponseTooLargeException large)
+            {
+                // The caller's own limit. More of the budget would not help.
+                throw new LoomException(large.Code, large.Text);
+            }
+        }
+    }
+
+    /// <summary>The store checks the number of operations, and its message names the setting.</summary>
+    private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite) =>
+        RequestTranslation.Txn(request, CommandLimits.MaxOperations) is var transaction
+        && transaction.IsReadOnly != isWrite
+            ? transaction
+            : throw Invalid("A transaction that can write must come as a write, and any other as a read");
+
+    private static ReadConsistency ConsistencyOf(ReadRequest request) =>
+        request.Freshness switch
+        {
+            Freshness.Linearizable => ReadConsistency.Linearizable,
+            Freshness.Local => ReadConsistency.Local,
+            Freshness.Bounded
+                when request.MaxAgeMicroseconds is >= 0 and <= long.MaxValue / TimeSpan.TicksPerMicrosecond =>
+                ReadConsistency.Bounded(TimeSpan.FromMicroseconds(request.MaxAgeMicroseconds)),
+            _ => throw Invalid("The read has no freshness that this server knows"),
+        };
+
+    private static LoomException Invalid(string why) =>
+        new(LoomErrorCode.InvalidRequest, $"{why}. Nothing was applied.");
+}

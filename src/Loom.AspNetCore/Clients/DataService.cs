@@ -1,0 +1,115 @@
+using System.Text.Json;
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd;
+using Loom.Client.Protos;
+using Loom.Client.Translation;
+using Loom.Raft;
+using Loom.Store;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.AspNetCore.Clients;
+
+/// <summary>
+/// loom.v1.Data, which Loom.Client calls. As with etcd's API, each call goes through the caller's view of the store,
+/// and that checks the rights.
+/// </summary>
+internal sealed class DataService(
+    ILoomReplica store,
+    Callers callers,
+    ResponseBudget responses,
+    NodeAddresses addresses,
+    OpenStreams streams,
+    IHostApplicationLifetime lifetime
+) : Data.DataBase
+{
+    private static readonly byte[] AnyKey = [0];
+
+    private readonly DataOperations operations = new(responses);
+
+    public override Task<HelloResponse> Hello(HelloRequest request, ServerCallContext context)
+    {
+        LoomStatus status = store.Status;
+        RaftNodeStatus raft = status.Raft;
+        return Task.FromResult(
+            new HelloResponse
+            {
+                ClusterId = raft.ClusterId,
+                Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
+                Ready = IsReady(raft),
+                Members =
+                {
+                    from member in status.Configuration.Members
+                    from url in addresses.Of(member, raft)
+                    select new MemberAddress { Datacenter = member.Datacenter, ClientUrl = url },
+                },
+            }
+        );
+    }
+
+    public override async Task<IdentifyResponse> Identify(IdentifyRequest request, ServerCallContext context)
+    {
+        ILoomReplica caller = request.Root ? await callers.RequireRootAsync(context) : callers.For(context);
+        return new IdentifyResponse { User = await caller.Auth.RequireUserAsync(CancellationToken.None) ?? "" };
+    }
+
+    public override async Task<ReplicaStatusResponse> Status(ReplicaStatusRequest request, ServerCallContext context)
+    {
+        ILoomReplica caller = await callers.RequireUserAsync(context);
+        await caller.ReachAsync(new Revision(request.MinRevision), context.CancellationToken);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(caller.Status, StatusJson.Default.LoomStatus);
+        return new ReplicaStatusResponse { Json = UnsafeByteOperations.UnsafeWrap(json) };
+    }
+
+    public override Task<ReadResponse> Read(ReadRequest request, ServerCallContext context) =>
+        operations.ReadAsync(callers.For(context), request, context);
+
+    public override async Task<OpenSessionResponse> OpenSession(
+        OpenSessionRequest request,
+        ServerCallContext context
+    ) => new() { Session = await (await callers.RequireUserAsync(context)).OpenSessionAsync(request.Secret.Span) };
+
+    public override Task<WriteResponse> Write(WriteRequest request, ServerCallContext context) =>
+        operations.WriteAsync(callers.For(context), request, context);
+
+    public override async Task<Wire.LeaseKeepAliveResponse> Renew(
+        Wire.LeaseKeepAliveRequest request,
+        ServerCallContext context
+    )
+    {
+        LeaseRenewal lease = await callers.For(context).Leases.KeepAliveAsync(request.ID, CancellationToken.None);
+        return new Wire.LeaseKeepAliveResponse
+        {
+            Header = new Wire.ResponseHeader { Revision = lease.Revision.Number },
+            ID = lease.Id,
+            TTL = (long)lease.TimeToLive.TotalSeconds,
+        };
+    }
+
+    public override Task Watch(
+        Wire.WatchCreateRequest request,
+        IServerStreamWriter<WatchNews> responseStream,
+        ServerCallContext context
+    ) =>
+        streams.RunAsync(context, async ending =>
+            await DataWatch.RunAsync(await callers.RequireUserAsync(context), request, responseStream, ending.Token)
+        );
+
+    /// <summary>An election does not count: it concerns all servers, and a client would gain nothing by leaving.</summary>
+    private bool IsReady(RaftNodeStatus raft)
+    {
+        try
+        {
+            // It throws while the replica waits for its state, or has a wrong one.
+            _ = store.Get(AnyKey);
+        }
+        catch (LoomException)
+        {
+            return false;
+        }
+
+        return !lifetime.ApplicationStopping.IsCancellationRequested
+            && raft is { NoQuorum: false, Failure: null, LogPause: null, ApplyPause: null }
+            && raft.Role is not (NodeRole.Forming or NodeRole.Stopped or NodeRole.Failed);
+    }
+}

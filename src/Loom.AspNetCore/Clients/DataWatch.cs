@@ -1,0 +1,83 @@
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Protos;
+using Loom.Store;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.AspNetCore.Clients;
+
+/// <summary>
+/// One watch of Loom.Client. A quiet watch gets bookmarks. Without them the client would resume it at the revision of
+/// its last event, which compaction may have passed long ago.
+/// </summary>
+internal static class DataWatch
+{
+    private static readonly TimeSpan BookmarkInterval = TimeSpan.FromSeconds(2);
+
+    public static async Task RunAsync(
+        ILoomReplica caller,
+        Wire.WatchCreateRequest request,
+        IServerStreamWriter<WatchNews> responses,
+        CancellationToken ending
+    )
+    {
+        await using LoomWatchStream watches = caller.OpenWatches();
+        watches.Add(0, WatchTranslation.Query(request));
+        long told = request.StartRevision - 1;
+        Task<bool>? more = null;
+        while (true)
+        {
+            more ??= watches.WaitToReadAsync(ending).AsTask();
+            await ((Task)more)
+                .WaitAsync(BookmarkInterval, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!more.IsCompleted)
+            {
+                watches.RequestProgress();
+                continue;
+            }
+
+            if (!await more)
+            {
+                return;
+            }
+
+            more = null;
+            if (
+                watches.TryRead(out WatchMessage? message)
+                && NewsOf(message!) is var news
+                && (!news.Bookmark || news.Revision > told)
+            )
+            {
+                await responses.WriteAsync(news, ending);
+                told = news.Revision;
+                if (news.Compacted is not null)
+                {
+                    return;
+                }
+            }
+        }
+    }
+
+    private static WatchNews NewsOf(WatchMessage message)
+    {
+        if (message.End is WatchCompactedException end)
+        {
+            return new WatchNews
+            {
+                Revision = end.CompactRevision.Number,
+                Compacted = new Refusal { Code = (int)end.Code, Message = end.Text },
+            };
+        }
+
+        WatchBatch batch = message.Batch ?? throw message.End!;
+        return new WatchNews
+        {
+            Revision = batch.Revision.Number,
+            CurrentRevision = batch.Current.Number,
+            History = batch.IsHistory,
+            Bookmark = message.Watch is null,
+            Events = { batch.Events.Select(WatchTranslation.Event) },
+        };
+    }
+}

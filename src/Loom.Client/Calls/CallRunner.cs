@@ -1,0 +1,146 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.Client.Connections;
+using Loom.Client.Options;
+using Loom.Raft;
+using Loom.Store;
+
+namespace Loom.Client.Calls;
+
+/// <summary>Begins one attempt of a unary RPC, of any service.</summary>
+internal delegate AsyncUnaryCall<TResponse> Rpc<in TRequest, TResponse>(
+    ServerConnection server,
+    TRequest request,
+    CallOptions options
+);
+
+/// <summary>Sends a request to the chosen server. It repeats it, there or at the next, as far as that is safe and time is left.</summary>
+internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
+{
+    private const int MaxLogins = 3;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+
+    public ClientCall Begin(CallKind kind, CancellationToken token) => new(kind, settings.RequestTimeout, token);
+
+    /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
+    public async ValueTask<TResponse> RunAsync<TRequest, TResponse>(
+        ClientCall call,
+        Credentials caller,
+        TRequest request,
+        Rpc<TRequest, TResponse> rpc
+    )
+        where TRequest : IMessage
+    {
+        for (int failures = 0, logins = 0; ; failures++)
+        {
+            (ServerConnection server, Metadata headers) = await PrepareAsync(call, caller).ConfigureAwait(false);
+            LoomException error;
+            Task<TResponse>? response = null;
+            try
+            {
+                // The time is kept here: a deadline of gRPC would cost the server a timer for each call.
+                using ServerConnection.Waiter waiter = server.Wait(request.CalculateSize());
+                using AsyncUnaryCall<TResponse> attempt = rpc(server, request, new CallOptions(headers));
+                response = attempt.ResponseAsync;
+                return await response.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
+            }
+            catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
+            {
+                throw GiveUp(call, server, response);
+            }
+            catch (Exception exception) when (exception is RpcException or ObjectDisposedException)
+            {
+                error = AttemptFailure.Of(exception, server, wasBegun: response is not null);
+            }
+
+            if (error.Outcome == WriteOutcome.Unknown)
+            {
+                call.Doubt();
+            }
+
+            if (call is { Kind: CallKind.PlainWrite, IsInDoubt: true })
+            {
+                throw call.Fail(error);
+            }
+
+            if (!caller.Renew(headers, error.Code) || ++logins > MaxLogins)
+            {
+                await RecoverAsync(call, server, error, failures).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>The server and the headers for the next attempt.</summary>
+    public async ValueTask<(ServerConnection Server, Metadata Headers)> PrepareAsync(
+        ClientCall call,
+        Credentials caller
+    )
+    {
+        while (true)
+        {
+            Task changed = servers.Changed;
+            call.ThrowIfOver();
+            if (servers.IsClosed)
+            {
+                throw call.Fail(new LoomException(LoomErrorCode.Stopped, "The client is closed. Make a new one."));
+            }
+
+            if (servers.Server is { } server)
+            {
+                return (
+                    server,
+                    caller.Headers ?? await caller.LogInAsync(this, call, servers.Cluster).ConfigureAwait(false)
+                );
+            }
+
+            if (servers.Failure is { } failure)
+            {
+                call.Cause = failure.IsTransient ? failure : throw call.Fail(new(failure.Code, failure.Text));
+            }
+
+            servers.Start();
+            await call.WaitAsync(changed).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns when the next attempt may begin: at once if the client has another server by now.</summary>
+    /// <exception cref="LoomException">No further attempt would help, or the time is over.</exception>
+    public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
+    {
+        // A caller can back off from an overload only if it is told. A write in doubt needs its outcome more.
+        if (!AttemptFailure.MayPass(error) && !(call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
+        {
+            throw call.Fail(error);
+        }
+
+        call.Cause = error;
+        Task changed = servers.Changed;
+        if (error.Code == LoomErrorCode.DeadlineExceeded)
+        {
+            server.MarkSlow();
+        }
+
+        server.Check();
+        if (servers.Server == server)
+        {
+            TimeSpan pause = FirstPause * (1 << Math.Min(failures, 8));
+            await call.WaitAsync(changed, pause < LongestPause ? pause : LongestPause).ConfigureAwait(false);
+        }
+    }
+
+    private static Exception GiveUp(ClientCall call, ServerConnection server, Task? response)
+    {
+        // The attempt fails when it is disposed of, and no caller reads that.
+        _ = response?.ContinueWith(static ended => ended.Exception, TaskScheduler.Default);
+        call.Doubt();
+        if (call.Token.IsCancellationRequested)
+        {
+            return call.Cancelled();
+        }
+
+        server.MarkSlow();
+        return call.TimedOut();
+    }
+}

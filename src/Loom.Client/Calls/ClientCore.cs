@@ -1,0 +1,40 @@
+using System.Diagnostics.Metrics;
+using Loom.Client.Connections;
+using Loom.Client.Options;
+using Loom.Store.Diagnostics;
+
+namespace Loom.Client.Calls;
+
+/// <summary>What all views of one client share: the server, the session, and the newest revision that it has seen.</summary>
+internal sealed class ClientCore : IAsyncDisposable
+{
+    private readonly Meter meter = new(StoreMetrics.MeterName);
+    private readonly Lazy<JobMetrics> jobs;
+
+    public ClientCore(ClientSettings settings)
+    {
+        Settings = settings;
+        Servers = new ServerChoice(settings);
+        Runner = new CallRunner(settings, Servers);
+        Writes = new SessionWrites(Runner, Seen);
+        jobs = new(() => new JobMetrics(meter));
+    }
+
+    public ClientSettings Settings { get; }
+
+    public ServerChoice Servers { get; }
+
+    public CallRunner Runner { get; }
+
+    public SeenRevision Seen { get; } = new();
+
+    public SessionWrites Writes { get; }
+
+    public JobMetrics JobMetrics => jobs.Value;
+
+    public ValueTask DisposeAsync()
+    {
+        meter.Dispose();
+        return Servers.DisposeAsync();
+    }
+}

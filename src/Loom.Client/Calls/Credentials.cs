@@ -1,0 +1,105 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Grpc.Core;
+using Loom.Client.Translation;
+using Loom.Store;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.Client.Calls;
+
+/// <summary>Who calls: a user with a password, a token, or neither. A certificate belongs to the connection.</summary>
+[SuppressMessage(
+    "Design",
+    "CA1001",
+    Justification = "Nothing asks the semaphore for a wait handle, so it holds nothing."
+)]
+internal sealed class Credentials(string? token, string? user = null, string? password = null)
+{
+    private readonly SemaphoreSlim loggingIn = new(1, 1);
+    private Metadata? headers;
+
+    /// <summary>The token that was given.</summary>
+    public string? Token => token;
+
+    /// <summary>What each call carries. Null: <see cref="LogInAsync"/> must come first.</summary>
+    public Metadata? Headers => Volatile.Read(ref headers);
+
+    public static Metadata HeadersOf(ulong cluster, string? token)
+    {
+        Metadata made = new() { { CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture) } };
+        if (token is not null)
+        {
+            made.Add("token", token);
+        }
+
+        return made;
+    }
+
+    public static ValueTask<Wire.AuthenticateResponse> AuthenticateAsync(
+        CallRunner runner,
+        ClientCall call,
+        string user,
+        string password
+    ) =>
+        runner.RunAsync(
+            call,
+            new Credentials(token: null),
+            new Wire.AuthenticateRequest { Name = user, Password = password },
+            static (server, request, options) =>
+                new Wire.Auth.AuthClient(server.Invoker).AuthenticateAsync(request, options)
+        );
+
+    /// <summary>One caller at a time logs in, because a password costs the server tens of milliseconds.</summary>
+    public async ValueTask<Metadata> LogInAsync(CallRunner runner, ClientCall call, ulong cluster)
+    {
+        if (password is null)
+        {
+            return headers = HeadersOf(cluster, token);
+        }
+
+        if (call.Kind == CallKind.Renewal)
+        {
+            return HeadersOf(cluster, null);
+        }
+
+        await call.EnterAsync(loggingIn).ConfigureAwait(false);
+        try
+        {
+            return Headers
+                ?? (
+                    headers = HeadersOf(
+                        cluster,
+                        (await AuthenticateAsync(runner, call.Step(), user!, password).ConfigureAwait(false)).Token
+                    )
+                );
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.AuthNotEnabled)
+        {
+            return headers = HeadersOf(cluster, null);
+        }
+        catch (LoomException refusal)
+        {
+            throw call.Fail(refusal);
+        }
+        catch (OperationCanceledException)
+        {
+            throw call.Cancelled();
+        }
+        finally
+        {
+            loggingIn.Release();
+        }
+    }
+
+    /// <summary>True: a new login may help against this refusal, and the next attempt makes one.</summary>
+    public bool Renew(Metadata used, LoomErrorCode refusal)
+    {
+        if (password is null || refusal is not (LoomErrorCode.InvalidToken or LoomErrorCode.AuthenticationRequired))
+        {
+            return false;
+        }
+
+        Interlocked.CompareExchange(ref headers, null, used);
+        return true;
+    }
+}

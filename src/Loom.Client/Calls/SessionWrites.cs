@@ -1,0 +1,156 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Loom.Client.Protos;
+using Loom.Client.Translation;
+using Loom.Store;
+using Loom.Store.Replica;
+
+namespace Loom.Client.Calls;
+
+/// <summary>
+/// The writes of one client. Each has a number in the client's session, so the cluster applies it once however often
+/// it is sent (P6). The first write opens the session: a client that only reads takes none from the members.
+/// </summary>
+[SuppressMessage(
+    "Design",
+    "CA1001",
+    Justification = "Nothing asks the semaphore for a wait handle, so it holds nothing."
+)]
+internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
+{
+    /// <summary>Beyond so many writes under way, the next is refused with Overloaded.</summary>
+    public const int MaxWrites = 16 * 1024;
+
+    /// <summary>How often a write gets a new number because users or sessions changed under it.</summary>
+    private const int MaxNumbers = 8;
+
+    private readonly SequenceWindow window = new();
+    private readonly KeyOrder order = new();
+    private readonly SemaphoreSlim opening = new(1, 1);
+    private Session? current;
+    private int count;
+
+    /// <summary>The response has a result.</summary>
+    /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
+    public async ValueTask<WriteResponse> WriteAsync(StoreWrite write, Credentials caller, CancellationToken token)
+    {
+        try
+        {
+            if (Interlocked.Increment(ref count) > MaxWrites)
+            {
+                throw new LoomException(
+                    LoomErrorCode.Overloaded,
+                    $"{MaxWrites} writes of this client are under way. Nothing was applied. Try again after a moment."
+                );
+            }
+
+            ClientCall call = runner.Begin(CallKind.SessionWrite, token);
+            using KeyOrder.Turn turn = order.Join(ClientTranslation.WrittenBy(write));
+            if (!turn.Earlier.IsCompleted)
+            {
+                await call.WaitAsync(turn.Earlier).ConfigureAwait(false);
+            }
+
+            return await SettleAsync(call, write, caller).ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref count);
+        }
+    }
+
+    /// <summary>A write gets a new number only when it is certain that the old one was not applied, and never will be.</summary>
+    private async ValueTask<WriteResponse> SettleAsync(ClientCall call, StoreWrite write, Credentials caller)
+    {
+        for (int numbers = 1; ; numbers++)
+        {
+            Session session = Volatile.Read(ref current) ?? await OpenAsync(call, caller).ConfigureAwait(false);
+            (long sequence, long floor) = await window.TakeAsync(call).ConfigureAwait(false);
+            WriteRequest request = new()
+            {
+                Session = session.Id,
+                Secret = session.Secret,
+                Sequence = sequence,
+                Floor = floor,
+                Write = write,
+            };
+            WriteResponse response;
+            try
+            {
+                response = await runner
+                    .RunAsync(call, caller, request, static (server, sent, options) =>
+                        server.Data.WriteAsync(sent, options)
+                    )
+                    .ConfigureAwait(false);
+            }
+            finally
+            {
+                window.End(sequence);
+            }
+
+            if (response.NoSession)
+            {
+                Interlocked.CompareExchange(ref current, null, session);
+                if (call.IsInDoubt || numbers == MaxNumbers)
+                {
+                    throw call.Fail(
+                        new LoomException(
+                            LoomErrorCode.Overloaded,
+                            "The session of the client has ended, because many other clients have opened one. Keep one client for each process."
+                        )
+                    );
+                }
+
+                continue;
+            }
+
+            call.IsInDoubt = false;
+            seen.Raise(response.Revision);
+            if (response.Refusal is not { } refusal)
+            {
+                return response;
+            }
+
+            // Users have changed between the server's check and apply.
+            LoomErrorCode code = (LoomErrorCode)refusal.Code;
+            if (
+                code is not (LoomErrorCode.AuthRevisionOld or LoomErrorCode.AuthenticationRequired)
+                || numbers == MaxNumbers
+            )
+            {
+                throw new LoomException(code, refusal.Message);
+            }
+        }
+    }
+
+    /// <summary>Callers take turns with their own credentials, so that the bad token of one view fails no other.</summary>
+    private async ValueTask<Session> OpenAsync(ClientCall call, Credentials caller)
+    {
+        await call.EnterAsync(opening).ConfigureAwait(false);
+        try
+        {
+            if (Volatile.Read(ref current) is { } opened)
+            {
+                return opened;
+            }
+
+            OpenSessionRequest request = new()
+            {
+                Secret = UnsafeByteOperations.UnsafeWrap(RandomNumberGenerator.GetBytes(ClientWrite.SecretBytes)),
+            };
+            OpenSessionResponse response = await runner
+                .RunAsync(call.Step(), caller, request, static (server, sent, options) =>
+                    server.Data.OpenSessionAsync(sent, options)
+                )
+                .ConfigureAwait(false);
+            return current = new Session(response.Session, request.Secret);
+        }
+        finally
+        {
+            opening.Release();
+        }
+    }
+
+    private sealed record Session(long Id, ByteString Secret);
+}

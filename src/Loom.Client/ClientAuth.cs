@@ -1,0 +1,265 @@
+using Google.Protobuf;
+using Loom.Client.Calls;
+using Loom.Client.Connections;
+using Loom.Client.Protos;
+using Loom.Store;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.Client;
+
+/// <summary>The calls of <see cref="ILoomAuth"/>, by etcd's service. It knows no session, so no change is sent twice.</summary>
+internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
+{
+    public async ValueTask<AuthStatus> StatusAsync(CancellationToken cancellationToken)
+    {
+        Wire.AuthStatusResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new Wire.AuthStatusRequest(),
+                static (server, sent, options) => Of(server).AuthStatusAsync(sent, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new AuthStatus
+        {
+            Revision = calls.See(response.Header.Revision),
+            IsEnabled = response.Enabled,
+            AuthRevision = (long)response.AuthRevision,
+        };
+    }
+
+    public ValueTask<Revision> EnableAsync(CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthEnableRequest(),
+            static (server, sent, options) => Of(server).AuthEnableAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> DisableAsync(CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthDisableRequest(),
+            static (server, sent, options) => Of(server).AuthDisableAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public async ValueTask<AuthToken> AuthenticateAsync(
+        string user,
+        string password,
+        CancellationToken cancellationToken
+    )
+    {
+        Wire.AuthenticateResponse response = await Credentials
+            .AuthenticateAsync(calls.Core.Runner, calls.Begin(CallKind.Read, cancellationToken), user, password)
+            .ConfigureAwait(false);
+        return new AuthToken(calls.See(response.Header.Revision), response.Token);
+    }
+
+    /// <summary>The server takes the address of the client for the origin.</summary>
+    public ValueTask<AuthToken> AuthenticateAsync(
+        string user,
+        string password,
+        string origin,
+        CancellationToken cancellationToken
+    ) => AuthenticateAsync(user, password, cancellationToken);
+
+    public ValueTask<AuthStatus> CheckPasswordAsync(
+        string user,
+        string password,
+        string origin,
+        CancellationToken cancellationToken
+    ) => throw CallerCalls.NotSupported("check a password without a login", "AuthenticateAsync");
+
+    public ValueTask<AuthStatus> CheckPasswordLocallyAsync(
+        string user,
+        string password,
+        string origin,
+        CancellationToken cancellationToken
+    ) => CheckPasswordAsync(user, password, origin, cancellationToken);
+
+    public ValueTask<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthUserAddRequest
+            {
+                Name = name,
+                Password = password ?? "",
+                Options = new() { NoPassword = password is null },
+            },
+            static (server, sent, options) => Of(server).UserAddAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> DeleteUserAsync(string name, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthUserDeleteRequest { Name = name },
+            static (server, sent, options) => Of(server).UserDeleteAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> ChangePasswordAsync(string name, string password, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthUserChangePasswordRequest { Name = name, Password = password },
+            static (server, sent, options) => Of(server).UserChangePasswordAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> GrantRoleAsync(string user, string role, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthUserGrantRoleRequest { User = user, Role = role },
+            static (server, sent, options) => Of(server).UserGrantRoleAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> RevokeRoleAsync(string user, string role, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthUserRevokeRoleRequest { Name = user, Role = role },
+            static (server, sent, options) => Of(server).UserRevokeRoleAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public async ValueTask<AuthNames> GetUserAsync(string name, CancellationToken cancellationToken)
+    {
+        Wire.AuthUserGetResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new Wire.AuthUserGetRequest { Name = name },
+                static (server, sent, options) => Of(server).UserGetAsync(sent, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]);
+    }
+
+    public async ValueTask<AuthNames> ListUsersAsync(CancellationToken cancellationToken)
+    {
+        Wire.AuthUserListResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new Wire.AuthUserListRequest(),
+                static (server, sent, options) => Of(server).UserListAsync(sent, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new AuthNames(calls.See(response.Header.Revision), [.. response.Users]);
+    }
+
+    public ValueTask<Revision> AddRoleAsync(string name, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthRoleAddRequest { Name = name },
+            static (server, sent, options) => Of(server).RoleAddAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> DeleteRoleAsync(string name, CancellationToken cancellationToken) =>
+        ChangeAsync(
+            new Wire.AuthRoleDeleteRequest { Role = name },
+            static (server, sent, options) => Of(server).RoleDeleteAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> GrantPermissionAsync(
+        string role,
+        Permission permission,
+        CancellationToken cancellationToken
+    ) =>
+        ChangeAsync(
+            new Wire.AuthRoleGrantPermissionRequest { Name = role, Perm = Translate(permission) },
+            static (server, sent, options) => Of(server).RoleGrantPermissionAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public ValueTask<Revision> RevokePermissionAsync(
+        string role,
+        KeyRange range,
+        CancellationToken cancellationToken
+    ) =>
+        ChangeAsync(
+            new Wire.AuthRoleRevokePermissionRequest
+            {
+                Role = role,
+                Key = ByteString.CopyFrom(range.Start.Span),
+                RangeEnd = ByteString.CopyFrom(range.End.Span),
+            },
+            static (server, sent, options) => Of(server).RoleRevokePermissionAsync(sent, options),
+            static response => response.Header,
+            cancellationToken
+        );
+
+    public async ValueTask<AuthPermissions> GetRoleAsync(string name, CancellationToken cancellationToken)
+    {
+        Wire.AuthRoleGetResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new Wire.AuthRoleGetRequest { Role = name },
+                static (server, sent, options) => Of(server).RoleGetAsync(sent, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new AuthPermissions(calls.See(response.Header.Revision), [.. response.Perm.Select(Translate)]);
+    }
+
+    public async ValueTask<AuthNames> ListRolesAsync(CancellationToken cancellationToken)
+    {
+        Wire.AuthRoleListResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new Wire.AuthRoleListRequest(),
+                static (server, sent, options) => Of(server).RoleListAsync(sent, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new AuthNames(calls.See(response.Header.Revision), [.. response.Roles]);
+    }
+
+    public async ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken) =>
+        await IdentifyAsync(root: false, cancellationToken).ConfigureAwait(false) is { User: [_, ..] user }
+            ? user
+            : null;
+
+    public async ValueTask RequireRootAsync(CancellationToken cancellationToken) =>
+        await IdentifyAsync(root: true, cancellationToken).ConfigureAwait(false);
+
+    private static Wire.Auth.AuthClient Of(ServerConnection server) => new(server.Invoker);
+
+    private static Permission Translate(Wire.Permission permission) =>
+        new((PermissionKind)permission.PermType, new KeyRange(permission.Key.Memory, permission.RangeEnd.Memory));
+
+    private static Wire.Permission Translate(Permission permission)
+    {
+        ArgumentNullException.ThrowIfNull(permission);
+        return new Wire.Permission
+        {
+            PermType = (Wire.Permission.Types.Type)permission.Kind,
+            Key = ByteString.CopyFrom(permission.Range.Start.Span),
+            RangeEnd = ByteString.CopyFrom(permission.Range.End.Span),
+        };
+    }
+
+    private ValueTask<IdentifyResponse> IdentifyAsync(bool root, CancellationToken token) =>
+        calls.CallAsync(
+            CallKind.Read,
+            new IdentifyRequest { Root = root },
+            static (server, sent, options) => server.Data.IdentifyAsync(sent, options),
+            token
+        );
+
+    private async ValueTask<Revision> ChangeAsync<TRequest, TResponse>(
+        TRequest request,
+        Rpc<TRequest, TResponse> rpc,
+        Func<TResponse, Wire.ResponseHeader> header,
+        CancellationToken token
+    )
+        where TRequest : IMessage =>
+        calls.See(
+            header(await calls.CallAsync(CallKind.PlainWrite, request, rpc, token).ConfigureAwait(false)).Revision
+        );
+}

@@ -1,0 +1,32 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.CompilerServices;
+
+namespace Loom.Client.Connections;
+
+/// <summary>A socket that reports each read. A ping may wait behind a large response, whose bytes show life as well.</summary>
+internal sealed class HeardStream(Socket socket, Action heard) : NetworkStream(socket, ownsSocket: true)
+{
+    public static async ValueTask<Stream> ConnectAsync(IPEndPoint address, Action heard, CancellationToken token)
+    {
+        Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(address, token).ConfigureAwait(false);
+            return new HeardStream(socket, heard);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        int count = await base.ReadAsync(buffer, cancellationToken).ConfigureAwait(false);
+        heard();
+        return count;
+    }
+}

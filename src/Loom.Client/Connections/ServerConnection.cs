@@ -1,0 +1,253 @@
+using System.Net;
+using System.Net.Security;
+using Grpc.Core;
+using Grpc.Net.Client;
+using Loom.Client.Protos;
+
+namespace Loom.Client.Connections;
+
+/// <summary>
+/// The channel to one address, and the health of the server there. While a call waits and no byte comes, it pings on
+/// the same channel: behind a load balancer, another channel might reach another server. A live server responds to the
+/// ping however slow the call is.
+/// </summary>
+/// <remarks>Silence is counted in ticks of a timer, so a pause of this process counts as one tick.</remarks>
+internal sealed class ServerConnection : IDisposable
+{
+    private const int PingAfterTicks = 2;
+    private const int SilentAfterTicks = 7;
+
+    // An idle client, and a busy one, still learn of new members and of a lost leader.
+    private const int RefreshAfterTicks = 25;
+
+    // A ping waits behind a large request. The server gets time to receive that at 256 KiB a second.
+    private const int UploadBytesPerTick = 50 * 1024;
+
+    private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly GrpcChannel channel;
+    private readonly Lock gate = new();
+    private readonly CancellationTokenSource left = new();
+    private Timer? timer;
+    private Action? changed;
+    private CancellationTokenRegistration closing;
+    private volatile ServerHealth health;
+    private volatile bool wasHeard;
+    private int waiting;
+    private long uploadBytes;
+    private int silentTicks;
+    private int ticksSincePing;
+    private Task ping = Task.CompletedTask;
+    private bool isDisposed;
+
+    public ServerConnection(Uri url, IPAddress address, SslClientAuthenticationOptions tls)
+    {
+        (Url, Address) = (url, new IPEndPoint(address, url.Port));
+        SocketsHttpHandler handler = new()
+        {
+            // A proxy of the machine must not get the traffic of a database.
+            UseProxy = false,
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            SslOptions = tls,
+            ConnectCallback = (_, token) => HeardStream.ConnectAsync(Address, () => wasHeard = true, token),
+
+            // Watches may need more streams than a server allows. Pings of gRPC take only the first connection.
+            EnableMultipleHttp2Connections = true,
+            KeepAlivePingDelay = TimeSpan.FromSeconds(10),
+            KeepAlivePingTimeout = TimeSpan.FromSeconds(20),
+            KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
+        };
+        channel = GrpcChannel.ForAddress(
+            url,
+            new GrpcChannelOptions
+            {
+                HttpHandler = handler,
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = null,
+            }
+        );
+        Invoker = channel.CreateCallInvoker();
+        Data = new Data.DataClient(Invoker);
+    }
+
+    public Uri Url { get; }
+
+    public IPEndPoint Address { get; }
+
+    /// <summary>For any service of the server.</summary>
+    public CallInvoker Invoker { get; }
+
+    public Data.DataClient Data { get; }
+
+    /// <summary>The newest response to a ping.</summary>
+    public HelloResponse Hello { get; private set; } = new();
+
+    /// <summary>The members, as the server knew them when it was last ready.</summary>
+    public IReadOnlyList<MemberAddress> Members { get; private set; } = [];
+
+    public ServerHealth Health => health;
+
+    /// <summary>Fires when the client has left this server. Streams then move to the next one.</summary>
+    public CancellationToken Left => left.Token;
+
+    /// <summary>The first ping.</summary>
+    /// <exception cref="RpcException">It has failed.</exception>
+    public async Task GreetAsync(CancellationToken token) => Take(await HelloAsync(token).ConfigureAwait(false));
+
+    /// <summary>Begins to follow the health.</summary>
+    /// <param name="onChange">Is called on any thread, and must only signal.</param>
+    /// <param name="closed">Closes this connection at the latest.</param>
+    public void Follow(Action onChange, CancellationToken closed)
+    {
+        changed = onChange;
+        timer = new Timer(_ => Tick(), null, TickInterval, TickInterval);
+        closing = closed.UnsafeRegister(_ => Dispose(), null);
+    }
+
+    /// <summary>A caller waits for this server, until it disposes of the result.</summary>
+    public Waiter Wait(int requestBytes = 0) => new(this, requestBytes < UploadBytesPerTick ? 0 : requestBytes);
+
+    /// <summary>A call has failed here. A ping tells whether the server is the reason.</summary>
+    public void Check()
+    {
+        lock (gate)
+        {
+            if (ping.IsCompleted && health != ServerHealth.Broken)
+            {
+                ticksSincePing = 0;
+                ping = Task.Run(PingAsync);
+            }
+        }
+    }
+
+    /// <summary>A call has run out of time here. The replica may hang behind a port that works.</summary>
+    public void MarkSlow() => Change(static now => now == ServerHealth.Ready ? ServerHealth.Slow : now);
+
+    /// <summary>Closes the connection when its calls have ended, or at once where they have no hope.</summary>
+    public void Leave()
+    {
+        _ = left.CancelAsync();
+        if (health is ServerHealth.Silent or ServerHealth.Unready)
+        {
+            Dispose();
+        }
+    }
+
+    /// <summary>Calls that are under way fail.</summary>
+    public void Dispose()
+    {
+        if (Interlocked.Exchange(ref isDisposed, true))
+        {
+            return;
+        }
+
+        // The source is not disposed of: it is cancelled, so it holds nothing, and late callers must find it.
+        health = ServerHealth.Broken;
+        _ = left.CancelAsync();
+        _ = closing.Unregister();
+        timer?.Dispose();
+        channel.Dispose();
+    }
+
+    private async Task<HelloResponse> HelloAsync(CancellationToken token)
+    {
+        using AsyncUnaryCall<HelloResponse> call = Data.HelloAsync(new HelloRequest(), cancellationToken: token);
+        return await call.ResponseAsync.ConfigureAwait(false);
+    }
+
+    private void Take(HelloResponse hello)
+    {
+        (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
+        health = hello.Ready ? ServerHealth.Ready : ServerHealth.Unready;
+    }
+
+    private async Task PingAsync()
+    {
+        HelloResponse? hello = null;
+        try
+        {
+            // Without a deadline: the ticks tell of silence, and the end of the channel ends the call.
+            hello = await HelloAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (Exception exception) when (exception is RpcException or ObjectDisposedException) { }
+
+        if (hello is null || hello.ClusterId != Hello.ClusterId)
+        {
+            Change(static _ => ServerHealth.Broken);
+            return;
+        }
+
+        (Hello, Members) = (hello, hello.Ready ? hello.Members : Members);
+        Change(now =>
+            !hello.Ready ? ServerHealth.Unready
+            : now == ServerHealth.Slow ? now
+            : ServerHealth.Ready
+        );
+    }
+
+    private void Tick()
+    {
+        bool isSilent,
+            isDone;
+        lock (gate)
+        {
+            bool isAwaited = Volatile.Read(ref waiting) > 0;
+            silentTicks = wasHeard || (!isAwaited && ping.IsCompleted) ? 0 : silentTicks + 1;
+            wasHeard = false;
+            if (silentTicks >= PingAfterTicks || ++ticksSincePing >= RefreshAfterTicks)
+            {
+                Check();
+            }
+
+            isSilent = silentTicks >= SilentAfterTicks + (Volatile.Read(ref uploadBytes) / UploadBytesPerTick);
+            isDone = Left.IsCancellationRequested && (isSilent || !isAwaited);
+        }
+
+        if (isDone)
+        {
+            Dispose();
+        }
+        else if (isSilent)
+        {
+            // The response to the ping ends this state.
+            Change(now => ping.IsCompleted ? now : ServerHealth.Silent);
+        }
+    }
+
+    private void Change(Func<ServerHealth, ServerHealth> next)
+    {
+        lock (gate)
+        {
+            ServerHealth before = health;
+            if (before == ServerHealth.Broken || (health = next(before)) == before)
+            {
+                return;
+            }
+        }
+
+        if (!Left.IsCancellationRequested)
+        {
+            changed?.Invoke();
+        }
+    }
+
+    internal readonly struct Waiter : IDisposable
+    {
+        private readonly ServerConnection connection;
+        private readonly int bytes;
+
+        public Waiter(ServerConnection connection, int bytes)
+        {
+            (this.connection, this.bytes) = (connection, bytes);
+            Interlocked.Increment(ref connection.waiting);
+            Interlocked.Add(ref connection.uploadBytes, bytes);
+        }
+
+        public void Dispose()
+        {
+            Interlocked.Add(ref connection.uploadBytes, -bytes);
+            Interlocked.Decrement(ref connection.waiting);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using Grpc.Core;
+using Loom.Client.Options;
+using Loom.Raft.Tls;
+using Loom.Store;
+
+namespace Loom.Client.Connections;
+
+/// <summary>
+/// One search for a server. It greets the addresses in their order, and does not wait long for any before it greets
+/// the next. The first that is ready wins; without one, any that has responded.
+/// </summary>
+/// <param name="settings">The client's.</param>
+/// <param name="cluster">The cluster that the server must be in; 0: any.</param>
+/// <param name="last">The address to try last, among those of its name.</param>
+/// <param name="datacenter">Only a ready server in this datacenter counts. Null: any server does.</param>
+internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEndPoint? last, string? datacenter)
+{
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan GreetingTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly ConcurrentQueue<(LoomErrorCode Code, string Text)> failures = new();
+
+    /// <summary>
+    /// Why no server was found. NoQuorum: that may pass. Another code: each address has responded, and waiting will not help.
+    /// </summary>
+    public LoomException Failure =>
+        new(
+            failures.Select(one => one.Code).Distinct().ToArray() is [var only] ? only : LoomErrorCode.NoQuorum,
+            $"The client has found no server. {string.Join(" ", failures.Select(one => one.Text).Distinct().Take(8))}"
+        );
+
+    /// <summary>Null: there is none, or the search was cancelled. It throws nothing.</summary>
+    public Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token) =>
+        RaceAsync(urls, ResolveAsync, token);
+
+    private static async Task<ServerConnection?> RaceAsync<T>(
+        IReadOnlyList<T> candidates,
+        Func<T, CancellationToken, Task<ServerConnection?>> greet,
+        CancellationToken token
+    )
+    {
+        using CancellationTokenSource race = CancellationTokenSource.CreateLinkedTokenSource(token);
+        List<Task<ServerConnection?>> running = [];
+        ServerConnection? best = null;
+        for (int next = 0; next < candidates.Count || running.Count > 0; )
+        {
+            if (race.IsCancellationRequested || best?.Health == ServerHealth.Ready)
+            {
+                next = candidates.Count;
+                await race.CancelAsync().ConfigureAwait(false);
+            }
+            else if (next < candidates.Count)
+            {
+                running.Add(greet(candidates[next++], race.Token));
+            }
+
+            Task any = running.Count > 0 ? Task.WhenAny(running) : Task.CompletedTask;
+            await any.WaitAsync(next < candidates.Count ? HeadStart : Timeout.InfiniteTimeSpan, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (Task<ServerConnection?> done in running.FindAll(static one => one.IsCompleted))
+            {
+                running.Remove(done);
+                ServerConnection? found = await done.ConfigureAwait(false);
+                (best, found) = best is null || found?.Health > best.Health ? (found, best) : (best, found);
+                found?.Dispose();
+            }
+        }
+
+        return best;
+    }
+
+    /// <summary>Each address of a name is a server of its own: the system of a frozen one still accepts connections.</summary>
+    private async Task<ServerConnection?> ResolveAsync(Uri url, CancellationToken token)
+    {
+        IPAddress[] addresses;
+        try
+        {
+            addresses = await Dns.GetHostAddressesAsync(url.IdnHost, token)
+                .WaitAsync(GreetingTimeout, token)
+                .ConfigureAwait(false);
+        }
+        catch (Exception exception)
+            when (exception is SocketException or ArgumentException or TimeoutException or OperationCanceledException)
+        {
+            return Fail(url, $"has no address ({exception.Message}). Check the name.");
+        }
+
+        Random.Shared.Shuffle(addresses);
+        return await RaceAsync(
+                [.. addresses.OrderBy(address => address.Equals(last?.Address))],
+                (address, race) => GreetAsync(url, address, race),
+                token
+            )
+            .ConfigureAwait(false);
+    }
+
+    private async Task<ServerConnection?> GreetAsync(Uri url, IPAddress address, CancellationToken token)
+    {
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
+        timeout.CancelAfter(GreetingTimeout);
+        ServerConnection? server = null;
+        try
+        {
+            server = new ServerConnection(url, address, settings.HandshakeWith(url));
+            await server.GreetAsync(timeout.Token).ConfigureAwait(false);
+            if (Fits(server))
+            {
+                return server;
+            }
+        }
+        catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
+        {
+            Fail(
+                url,
+                "does not serve Loom.Client. Upgrade it, if it is an older Loom. With etcd, use a client of etcd.",
+                LoomErrorCode.OlderMember
+            );
+        }
+        catch (Exception exception) when (exception is RpcException or TlsFileException or NotSupportedException)
+        {
+            string why = timeout.IsCancellationRequested ? "it did not respond in time" : ReasonOf(exception);
+            Fail(url, $"cannot be reached: {why.TrimEnd('.')}.");
+        }
+
+        server?.Dispose();
+        return null;
+    }
+
+    private static string ReasonOf(Exception exception) =>
+        exception is RpcException { Status: var status }
+            ? status.DebugException?.GetBaseException().Message ?? status.Detail
+            : exception.Message;
+
+    private bool Fits(ServerConnection server)
+    {
+        if (server.Hello.ClusterId == 0)
+        {
+            Fail(server.Url, "is in no cluster yet.");
+            return false;
+        }
+
+        if (cluster != 0 && server.Hello.ClusterId != cluster)
+        {
+            Fail(
+                server.Url,
+                "is in another cluster than the client's first server. After a restore or a recovery, restart the client.",
+                LoomErrorCode.Failed
+            );
+            return false;
+        }
+
+        return datacenter is null || (server.Hello.Ready && server.Hello.Datacenter == datacenter);
+    }
+
+    private ServerConnection? Fail(Uri url, string why, LoomErrorCode code = LoomErrorCode.NoQuorum)
+    {
+        failures.Enqueue((code, $"{url.Scheme}://{url.Authority} {why}"));
+        return null;
+    }
+}

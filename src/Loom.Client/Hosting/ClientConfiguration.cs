@@ -1,0 +1,39 @@
+using Loom.Store.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
+using static Loom.Store.Hosting.ConfigurationValues;
+
+namespace Loom.Client.Hosting;
+
+/// <summary>Fills the options of a client from a section, without reflection. A key that is no setting is a fault.</summary>
+internal static class ClientConfiguration
+{
+    public static ConfigurationKeys<LoomClientOptions> Keys { get; } =
+        new ConfigurationKeys<LoomClientOptions>("a setting of Loom's client")
+            .Add(nameof(LoomClientOptions.Endpoints), List, (options, value) => options.Endpoints = value)
+            .Add(nameof(LoomClientOptions.Datacenter), Text, (options, value) => options.Datacenter = value)
+            .Add(nameof(LoomClientOptions.FollowMembers), Boolean, (options, value) => options.FollowMembers = value)
+            .Add(nameof(LoomClientOptions.User), Text, (options, value) => options.User = value)
+            .Add(nameof(LoomClientOptions.Password), Text, (options, value) => options.Password = value)
+            .Add(nameof(LoomClientOptions.Token), Text, (options, value) => options.Token = value)
+            .Add(nameof(LoomClientOptions.Tls), LoomConfiguration.Tls, (options, value) => options.Tls = value)
+            .Add(nameof(LoomClientOptions.RequestTimeout), Duration, (options, value) =>
+                options.RequestTimeout = value
+            );
+
+    /// <exception cref="OptionsValidationException">It names all faults of the section.</exception>
+    public static void Bind(IConfiguration configuration, string name, LoomClientOptions options)
+    {
+        List<string> errors = [];
+        if (configuration is IConfigurationSection section && !section.GetChildren().Any())
+        {
+            errors.Add($"The configuration has no settings under {section.Path}: correct the name of the section.");
+        }
+
+        Keys.Bind(configuration, options, errors);
+        if (errors.Count > 0)
+        {
+            throw new OptionsValidationException(name, typeof(LoomClientOptions), errors);
+        }
+    }
+}

@@ -1,0 +1,101 @@
+using Loom.Client;
+using Loom.Client.Hosting;
+using Loom.Store;
+using Loom.Store.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+#pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds a client of the store to a host, in the place of <c>AddLoom</c>.</summary>
+public static class LoomClientServiceCollectionExtensions
+{
+    /// <summary>
+    /// Adds one <see cref="LoomClient"/> as <see cref="ILoomStore"/>. Workers, leader services and the other extensions
+    /// of the builder use it. The host starts also while no server responds, unless its configuration is in the store.
+    /// Wrong options end the start. The health check <c>loom-ready</c> (tags ready and quorum) asks a server.
+    /// A second call adds no second client: it changes the settings of the first one.
+    /// </summary>
+    /// <exception cref="InvalidOperationException"><c>AddLoom</c> was called too.</exception>
+    public static LoomBuilder AddLoomClient(
+        this IServiceCollection services,
+        Action<LoomClientOptions>? configure = null
+    ) => Add(services, null, configure);
+
+    /// <summary>As above, with settings from a section. Its keys are the property names of <see cref="LoomClientOptions"/>.</summary>
+    public static LoomBuilder AddLoomClient(this IServiceCollection services, IConfiguration configuration) =>
+        Add(services, null, BinderOf(configuration, null));
+
+    /// <summary>
+    /// Adds one more client, which services get with <c>[FromKeyedServices(name)] ILoomStore</c>. Its health check is
+    /// <c>loom-ready-NAME</c>.
+    /// </summary>
+    public static LoomBuilder AddKeyedLoomClient(
+        this IServiceCollection services,
+        string name,
+        Action<LoomClientOptions>? configure = null
+    )
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        return Add(services, name, configure);
+    }
+
+    /// <summary>Adds one more client under a name, with settings from a section of the configuration.</summary>
+    public static LoomBuilder AddKeyedLoomClient(
+        this IServiceCollection services,
+        string name,
+        IConfiguration configuration
+    ) => services.AddKeyedLoomClient(name, BinderOf(configuration, name));
+
+    private static Action<LoomClientOptions> BinderOf(IConfiguration configuration, string? name)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        return options => ClientConfiguration.Bind(configuration, StoreRegistration.KeyOf(name), options);
+    }
+
+    private static LoomBuilder Add(IServiceCollection services, string? name, Action<LoomClientOptions>? configure)
+    {
+        LoomBuilder.ThrowIfAsync(configure);
+        ArgumentNullException.ThrowIfNull(services);
+        string key = StoreRegistration.KeyOf(name);
+        LoomBuilder builder = new(services, name);
+        if (!services.Any(service => service.ServiceType == typeof(ClientStart) && key.Equals(service.ServiceKey)))
+        {
+            StoreRegistration.AddQueues(services, name);
+            services
+                .AddOptions<LoomClientOptions>(key)
+                .PostConfigure<IServiceProvider>(
+                    static (options, provider) => options.LoggerFactory ??= provider.GetService<ILoggerFactory>()
+                );
+            services.TryAddKeyedSingleton<ILoomStore>(name, (provider, _) =>
+                new LoomClient(provider.GetRequiredService<IOptionsMonitor<LoomClientOptions>>().Get(key))
+            );
+            services.AddKeyedSingleton(key, (provider, _) =>
+                new ClientStart(builder.GetStore(provider), provider.GetKeyedServices<StoreConfigurationSource>(key))
+            );
+            services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<ClientStart>(key));
+            services
+                .AddHealthChecks()
+                .Add(
+                    new HealthCheckRegistration(
+                        name is null ? "loom-ready" : $"loom-ready-{name}",
+                        provider => new ClientHealthCheck(builder.GetStore(provider)),
+                        HealthStatus.Unhealthy,
+                        ["ready", "quorum"]
+                    )
+                );
+        }
+
+        if (configure is not null)
+        {
+            services.Configure(key, configure);
+        }
+
+        return builder;
+    }
+}

@@ -1,0 +1,116 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Loom.Raft;
+using Loom.Raft.Tls;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Loom.Client.Options;
+
+/// <summary>A checked copy of <see cref="LoomClientOptions"/>, without the credentials.</summary>
+internal sealed class ClientSettings(LoomClientOptions options)
+{
+    private readonly TlsOptions tls = options.Tls?.Copy() ?? new TlsOptions();
+
+    public Uri[] Endpoints { get; } = [.. options.Endpoints.Select(text => UrlOf(text, options.Tls is not null)!)];
+
+    public string? Datacenter { get; } = string.IsNullOrEmpty(options.Datacenter) ? null : options.Datacenter;
+
+    public bool FollowMembers { get; } = options.FollowMembers;
+
+    public TimeSpan RequestTimeout { get; } = options.RequestTimeout;
+
+    public ILogger Log { get; } = options.LoggerFactory?.CreateLogger("Loom.Client") ?? NullLogger.Instance;
+
+    /// <summary>Null: the text is no address of a server.</summary>
+    public static Uri? UrlOf(string? text, bool hasTls) =>
+        Uri.TryCreate(
+            text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{(hasTls ? "https" : "http")}://{text}",
+            UriKind.Absolute,
+            out Uri? url
+        ) && url is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "", Port: > 0 }
+            ? url
+            : null;
+
+    /// <summary>The text has the form of a token, so it fits into a header.</summary>
+    public static bool IsToken(string text) =>
+        text.Length is > 0 and <= 8192 && !text.AsSpan().ContainsAnyExceptInRange('!', '~');
+
+    /// <summary>All that is wrong with the options, each in a sentence.</summary>
+    public static List<string> ErrorsOf(LoomClientOptions options)
+    {
+        List<string> errors = [];
+        IReadOnlyList<string> endpoints = options.Endpoints ?? [];
+        Require(endpoints.Count > 0, "Endpoints is empty: name a server, such as http://loom:2379.");
+        foreach (string endpoint in endpoints)
+        {
+            Uri? url = UrlOf(endpoint, options.Tls is not null);
+            Require(url is not null, $"The endpoint '{endpoint}' is no address: write host:port or https://host:port.");
+            Require(
+                url?.Scheme != "http" || options.Tls is null,
+                $"Tls is set, and the endpoint '{endpoint}' is not https: change one."
+            );
+        }
+
+        Require(
+            string.IsNullOrEmpty(options.User) == (options.Password is null),
+            "User and Password go together: set both, or none."
+        );
+        Require(options.Token is null || options.Password is null, "Token and User are both set: remove one.");
+        Require(
+            options.Token is null || IsToken(options.Token),
+            "Token is empty, or has a space or a letter outside of ASCII: copy it again."
+        );
+        Require(
+            options.RequestTimeout >= TimeSpan.FromMilliseconds(100) && options.RequestTimeout <= TimeSpan.FromHours(1),
+            "RequestTimeout is out of its bounds: set from 100 ms to one hour."
+        );
+        try
+        {
+            _ = options.Tls is null ? null : Handshake(options.Tls.Copy(), "");
+        }
+        catch (TlsFileException exception)
+        {
+            errors.Add($"Tls cannot be used, because {exception.Message}: {exception.Fix}.");
+        }
+
+        return errors;
+
+        void Require(bool holds, string error) => errors.AddRange(holds ? [] : [error]);
+    }
+
+    /// <summary>Reads the files, so a renewed certificate counts from the next server on.</summary>
+    /// <exception cref="TlsFileException">A file cannot be used.</exception>
+    public SslClientAuthenticationOptions HandshakeWith(Uri url) =>
+        url.Scheme == "https" ? Handshake(tls, url.IdnHost) : new();
+
+    private static SslClientAuthenticationOptions Handshake(TlsOptions tls, string host)
+    {
+        if (string.IsNullOrEmpty(tls.CertificateFile) != string.IsNullOrEmpty(tls.KeyFile))
+        {
+            throw new TlsFileException("it has only one of CertificateFile and KeyFile", "set both, or none");
+        }
+
+        X509Certificate2Collection? authorities = tls.TrustedCaFile is { } file
+            ? TlsMaterial.Roots(file, TlsFiles.Text(file))
+            : null;
+        return new SslClientAuthenticationOptions
+        {
+            ClientCertificateContext = string.IsNullOrEmpty(tls.CertificateFile)
+                ? null
+                : TlsMaterial.Of(tls, TlsFiles.Text(tls.CertificateFile), TlsFiles.Text(tls.KeyFile), null).Certificate,
+            EnabledSslProtocols = tls.Protocols,
+            CipherSuitesPolicy = TlsFiles.SuitesOf(tls),
+            CertificateChainPolicy = TlsFiles.ChainPolicy(authorities),
+            RemoteCertificateValidationCallback = (_, shown, _, errors) =>
+            {
+                // The exception carries the reason, which a plain refusal would lose.
+                TlsCheck check = new();
+                return check.Dialled(tls, authorities, host, shown as X509Certificate2, errors)
+                    ? true
+                    : throw new AuthenticationException(check.Refusal);
+            },
+        };
+    }
+}

@@ -1,0 +1,40 @@
+using System.Globalization;
+using System.Text;
+using Grpc.Core;
+using Loom.Raft;
+using Loom.Store;
+using Loom.Store.Model;
+
+namespace Loom.Client.Translation;
+
+/// <summary>What a call of Loom carries beside its messages.</summary>
+internal static class CallMetadata
+{
+    /// <summary>The id of the cluster that the caller means, in hexadecimal.</summary>
+    public const string Cluster = "loom-cluster";
+
+    public const string CodeTrailer = "loom-code";
+    public const string OutcomeTrailer = "loom-outcome";
+    public const string MessageTrailer = "loom-message-bin";
+
+    /// <summary>The error that a server has put into the trailers. Null: the failure is not one of its store.</summary>
+    public static LoomException? ErrorOf(RpcException failure)
+    {
+        if (
+            failure.Trailers.GetValue(CodeTrailer) is not ['L', 'O', 'O', 'M', .. string digits] name
+            || !int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+        )
+        {
+            return null;
+        }
+
+        LoomErrorCode code = (LoomErrorCode)number;
+        string text = failure.Trailers.GetValueBytes(MessageTrailer) is { } bytes
+            ? Encoding.UTF8.GetString(bytes)
+            : Refusals.ToException(code).Text;
+        text = text.StartsWith(name + ": ", StringComparison.Ordinal) ? text[(name.Length + 2)..] : text;
+        return failure.Trailers.GetValue(OutcomeTrailer) == "unknown"
+            ? new OutcomeUnknownException(code, text, failure)
+            : new LoomException(code, text, WriteOutcome.NotApplied, failure);
+    }
+}

@@ -1,0 +1,250 @@
+using Google.Protobuf;
+using Google.Protobuf.Collections;
+using Loom.Client.Protos;
+using Loom.Store;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.Client.Translation;
+
+/// <summary>
+/// The client's direction: the library's operations into etcd's requests, and the responses back. Keys and values are
+/// copied: a request may still be on its way when its caller has cancelled, and uses the memory again.
+/// </summary>
+internal static class ClientTranslation
+{
+    /// <summary>Protobuf reads messages that are 100 deep, and each transaction takes two of those levels.</summary>
+    private const int MaxNesting = 40;
+
+    /// <exception cref="LoomException">TooManyOperations: it is nested too deeply.</exception>
+    public static Wire.TxnRequest Request(Transaction transaction) => Request(transaction, 0);
+
+    public static Wire.PutRequest Request(PutOperation put) =>
+        new()
+        {
+            Key = Bytes(put.Key),
+            Value = Bytes(put.Value),
+            Lease = put.Lease,
+            PrevKv = put.PreviousValue,
+            IgnoreValue = put.IgnoreValue,
+            IgnoreLease = put.IgnoreLease,
+        };
+
+    public static Wire.DeleteRangeRequest Request(DeleteOperation delete) =>
+        new()
+        {
+            Key = Bytes(delete.Range.Start),
+            RangeEnd = Bytes(delete.Range.End),
+            PrevKv = delete.PreviousValues,
+        };
+
+    public static Wire.RangeRequest Request(RangeQuery query) =>
+        new()
+        {
+            Key = Bytes(query.Range.Start),
+            RangeEnd = Bytes(query.Range.End),
+            Limit = query.Limit,
+            Revision = query.Revision.Number,
+            SortOrder = (Wire.RangeRequest.Types.SortOrder)query.SortOrder,
+            SortTarget = (Wire.RangeRequest.Types.SortTarget)query.SortTarget,
+            KeysOnly = query.KeysOnly,
+            CountOnly = query.CountOnly,
+            MinModRevision = query.MinModRevision.Number,
+            MaxModRevision = query.MaxModRevision.Number,
+            MinCreateRevision = query.MinCreateRevision.Number,
+            MaxCreateRevision = query.MaxCreateRevision.Number,
+        };
+
+    public static Wire.WatchCreateRequest Request(WatchQuery query) =>
+        new()
+        {
+            Key = Bytes(query.Range.Start),
+            RangeEnd = Bytes(query.Range.End),
+            StartRevision = query.From.Number,
+            PrevKv = query.PreviousValues,
+            ProgressNotify = query.Progress,
+            Filters =
+            {
+                query.Puts ? [] : [Wire.WatchCreateRequest.Types.FilterType.Noput],
+                query.Deletes ? [] : [Wire.WatchCreateRequest.Types.FilterType.Nodelete],
+            },
+        };
+
+    /// <summary>The keys and ranges that a write may put or delete, in any branch.</summary>
+    public static List<KeyRange> WrittenBy(StoreWrite write)
+    {
+        List<KeyRange> written = new(1);
+        Add(write.Put, write.Delete, write.Txn);
+        return written;
+
+        void Add(Wire.PutRequest? put, Wire.DeleteRangeRequest? delete, Wire.TxnRequest? txn)
+        {
+            if (txn is not null)
+            {
+                foreach (Wire.RequestOp one in txn.Success.Concat(txn.Failure))
+                {
+                    Add(one.RequestPut, one.RequestDeleteRange, one.RequestTxn);
+                }
+            }
+            else if ((put?.Key ?? delete?.Key) is { } key)
+            {
+                written.Add(new KeyRange(key.Memory, delete?.RangeEnd.Memory ?? default));
+            }
+        }
+    }
+
+    public static TransactionResult Result(Wire.TxnResponse response) =>
+        Result(response, new Revision(response.Header.Revision));
+
+    public static TransactionResult Result(Wire.TxnResponse response, Revision revision, bool deduplicated = false) =>
+        new()
+        {
+            Revision = revision,
+            Succeeded = response.Succeeded,
+            Results = [.. response.Responses.Select(result => Result(result, revision))],
+            Deduplicated = deduplicated,
+        };
+
+    public static RangeResult Result(Wire.RangeResponse response, Revision revision) =>
+        new()
+        {
+            Revision = revision,
+            Pairs = Pairs(response.Kvs),
+            More = response.More,
+            Count = response.Count,
+        };
+
+    public static PutResult Result(Wire.PutResponse response, Revision revision, bool deduplicated = false) =>
+        new()
+        {
+            Revision = revision,
+            Previous = response.PrevKv is null ? null : Pair(response.PrevKv),
+            Deduplicated = deduplicated,
+        };
+
+    public static DeleteResult Result(
+        Wire.DeleteRangeResponse response,
+        Revision revision,
+        bool deduplicated = false
+    ) =>
+        new()
+        {
+            Revision = revision,
+            Deleted = response.Deleted,
+            Previous = Pairs(response.PrevKvs),
+            Deduplicated = deduplicated,
+        };
+
+    public static WatchBatch Batch(WatchNews news) =>
+        new(new Revision(news.Revision), [.. news.Events.Select(Event)])
+        {
+            Current = new Revision(news.CurrentRevision),
+            IsHistory = news.History,
+        };
+
+    private static WatchEvent Event(Wire.Event change) =>
+        new(
+            change.Type == Wire.Event.Types.EventType.Put ? WatchEventKind.Put : WatchEventKind.Delete,
+            Pair(change.Kv),
+            change.PrevKv is null ? null : Pair(change.PrevKv)
+        );
+
+    private static Wire.TxnRequest Request(Transaction transaction, int depth) =>
+        depth > MaxNesting
+            ? throw new LoomException(
+                LoomErrorCode.TooManyOperations,
+                $"Through a client, transactions are nested at most {MaxNesting} deep. Nothing was applied. Nest less."
+            )
+            : new()
+            {
+                Compare = { transaction.Compares.Select(Condition) },
+                Success = { transaction.Success.Select(operation => Request(operation, depth)) },
+                Failure = { transaction.Failure.Select(operation => Request(operation, depth)) },
+            };
+
+    private static Wire.Compare Condition(Compare compare)
+    {
+        // In etcd's API, a condition of an unknown kind holds.
+        if (compare.Target > CompareTarget.Lease || compare.Result > CompareResult.NotEqual)
+        {
+            throw new LoomException(
+                LoomErrorCode.InvalidRequest,
+                "A condition has an unknown target or result. Nothing was applied. Build it with Conditions."
+            );
+        }
+
+        Wire.Compare wire = new()
+        {
+            Key = Bytes(compare.Range.Start),
+            RangeEnd = Bytes(compare.Range.End),
+            Target = (Wire.Compare.Types.CompareTarget)compare.Target,
+            Result = (Wire.Compare.Types.CompareResult)compare.Result,
+        };
+        switch (compare.Target)
+        {
+            case CompareTarget.Version:
+                wire.Version = compare.Number;
+                break;
+            case CompareTarget.Create:
+                wire.CreateRevision = compare.Number;
+                break;
+            case CompareTarget.Mod:
+                wire.ModRevision = compare.Number;
+                break;
+            case CompareTarget.Lease:
+                wire.Lease = compare.Number;
+                break;
+            default:
+                wire.Value = Bytes(compare.Value);
+                break;
+        }
+
+        return wire;
+    }
+
+    private static Wire.RequestOp Request(Operation operation, int depth) =>
+        operation switch
+        {
+            PutOperation put => new() { RequestPut = Request(put) },
+            DeleteOperation delete => new() { RequestDeleteRange = Request(delete) },
+            RangeOperation range => new() { RequestRange = Request(range.Query) },
+            NestedOperation nested => new() { RequestTxn = Request(nested.Transaction, depth + 1) },
+            _ => throw new ArgumentOutOfRangeException(nameof(operation)),
+        };
+
+    private static OperationResult Result(Wire.ResponseOp result, Revision outer) =>
+        result switch
+        {
+            { ResponseRange: { } range } => Result(range, At(range.Header, outer)),
+            { ResponsePut: { } put } => Result(put, At(put.Header, outer)),
+            { ResponseDeleteRange: { } delete } => Result(delete, At(delete.Header, outer)),
+            _ => Result(result.ResponseTxn, At(result.ResponseTxn.Header, outer)),
+        };
+
+    /// <summary>Each operation has the revision after it. In etcd's API, a nested transaction has none.</summary>
+    private static Revision At(Wire.ResponseHeader? header, Revision outer) =>
+        header is { Revision: > 0 } ? new Revision(header.Revision) : outer;
+
+    private static KeyValue[] Pairs(RepeatedField<Wire.KeyValue> pairs)
+    {
+        KeyValue[] all = pairs.Count == 0 ? [] : new KeyValue[pairs.Count];
+        for (int i = 0; i < all.Length; i++)
+        {
+            all[i] = Pair(pairs[i]);
+        }
+
+        return all;
+    }
+
+    private static KeyValue Pair(Wire.KeyValue pair) =>
+        new(
+            pair.Key.Memory,
+            pair.Value.Memory,
+            new Revision(pair.CreateRevision),
+            new Revision(pair.ModRevision),
+            pair.Version,
+            pair.Lease
+        );
+
+    private static ByteString Bytes(ReadOnlyMemory<byte> bytes) =>
+        bytes.IsEmpty ? ByteString.Empty : ByteString.CopyFrom(bytes.Span);
+}
