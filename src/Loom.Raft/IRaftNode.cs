@@ -57,4 +57,10 @@ internal interface IRaftNode : IAsyncDisposable
 
     /// <summary>Asks the members for facts that are not in the log, and responds to their requests.</summary>
     MemberRpc Rpc { get; }
+
+    /// <summary>
+    /// The first step of closing, which a caller may take early: <see cref="RaftNodeOptions.LeaveOnStop"/>. The node still
+    /// serves meanwhile. It runs once, and never throws.
+    /// </summary>
+    Task LeaveAsync() => Task.CompletedTask;
 }

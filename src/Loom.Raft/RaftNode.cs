@@ -24,6 +24,7 @@ public sealed class RaftNode : IRaftNode
     private readonly FormationWait formation;
     private readonly StateCaptures captures;
     private readonly object closeGate = new();
+    private Task? leaving;
     private Task? closing;
 
     private RaftNode(RaftHost host, RaftNodeOptions options)
@@ -298,6 +299,7 @@ public sealed class RaftNode : IRaftNode
 
     /// <summary>
     /// Stops new calls, hands leadership over, lets running calls end, flushes and closes; within five seconds.
+    /// <see cref="RaftNodeOptions.LeaveOnStop"/> comes before that, and has its own timeout.
     /// </summary>
     public ValueTask DisposeAsync()
     {
@@ -307,8 +309,20 @@ public sealed class RaftNode : IRaftNode
         }
     }
 
+    /// <inheritdoc/>
+    Task IRaftNode.LeaveAsync() => LeaveAsync();
+
+    private Task LeaveAsync()
+    {
+        lock (closeGate)
+        {
+            return leaving ??= host.LeaveAsync();
+        }
+    }
+
     private async Task CloseAsync()
     {
+        await LeaveAsync().ConfigureAwait(false);
         await host.DrainAsync().ConfigureAwait(false);
         host.Dispose();
     }

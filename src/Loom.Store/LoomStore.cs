@@ -6,7 +6,7 @@ namespace Loom.Store;
 
 /// <summary>
 /// A replica of the store inside this process. <c>OpenAsync</c> returns it ready; disposing transfers leadership,
-/// drains and closes within five seconds.
+/// drains and closes within five seconds. <see cref="LoomOptions.LeaveOnStop"/> comes before that.
 /// </summary>
 /// <remarks>
 /// Each call stands here, by subject in the other parts of this class: it asks <see cref="CallerAccess"/> whether the

@@ -44,6 +44,10 @@ internal static class ReplicaCalls
     public static string? ObserverFolder(this ILoomReplica store) =>
         store is LoomStore { Replica: { Scratch: not null } replica } ? replica.Options.DataDirectory : null;
 
+    /// <inheritdoc cref="IRaftNode.LeaveAsync"/>
+    public static Task LeaveAsync(this ILoomReplica store) =>
+        store is LoomStore own ? own.Replica.LeaveAsync() : Task.CompletedTask;
+
     /// <inheritdoc cref="LoomStore.ConfirmAsync"/>
     public static async ValueTask ConfirmAsync(this ILoomStore store, CancellationToken cancellationToken)
     {

@@ -161,7 +161,7 @@ internal sealed class Admission(ClusterView cluster, PeerMemory memory, Func<Mem
             return new Refusal(
                 HelloVerdict.Removed,
                 named is null
-                    ? $"{theirs.Name} ({theirs.From}) is not a member of this cluster any more: it was removed. To bring it back, add it first with: loom member add {theirs.Name} --peer-urls URL"
+                    ? $"{theirs.Name} ({theirs.From}) is not a member of this cluster any more: it was removed, by an operator or as a dead standby. To bring it back, add it first with: loom member add {theirs.Name} --peer-urls URL"
                     : $"the cluster has replaced {theirs.Name} ({theirs.From}) by {named.Id}, so its data directory is out of date"
             );
         }

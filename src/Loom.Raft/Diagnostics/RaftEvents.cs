@@ -65,4 +65,6 @@ internal static class RaftEvents
     public static readonly EventId ObserverFailed = new(2058, nameof(ObserverFailed));
     public static readonly EventId FeatureLevelHeld = new(2059, nameof(FeatureLevelHeld));
     public static readonly EventId ObserverCapture = new(2060, nameof(ObserverCapture));
+    public static readonly EventId VoteGiven = new(2070, nameof(VoteGiven));
+    public static readonly EventId VoteKept = new(2071, nameof(VoteKept));
 }

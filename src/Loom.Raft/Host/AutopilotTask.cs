@@ -17,6 +17,9 @@ internal sealed class AutopilotTask(RaftNodeOptions options)
     /// <summary>What it would do now and why, for people; null: this member does not lead.</summary>
     public AutopilotAdvice? Advice { get; private set; }
 
+    /// <summary>The configuration in force is committed, and leadership is not being transferred.</summary>
+    public static bool IsSettled(RaftCore core) => core.Configurations[^1].Index <= core.Commit && !core.Transferring;
+
     /// <summary>This member does not lead.</summary>
     public void Rest()
     {
@@ -38,11 +41,10 @@ internal sealed class AutopilotTask(RaftNodeOptions options)
         long timeout = Math.Max((isOn ? delay : TimeSpan.FromSeconds(30)).Ticks, options.ElectionTimeout.Ticks) * 100;
         autopilot ??= new Autopilot(timeout, Members);
         autopilot.Timeout = timeout;
+        autopilot.RemovalDelay =
+            ClusterSettings.RemovalDelayOf(core.Configuration, options.AutopilotRemovalDelay).Ticks * 100;
         Members.Tick(self, peers, lastIndex, now);
-        AutopilotAdvice advice = autopilot.Tick(
-            core.Configuration,
-            isSettled: core.Configurations[^1].Index <= core.Commit && !core.Transferring
-        );
+        AutopilotAdvice advice = autopilot.Tick(core.Configuration, IsSettled(core), core.ClusterTime);
         Advice = isOn
             ? advice
             : new AutopilotAdvice(null, $"The autopilot is switched off. If it were on: {advice.Reason}");

@@ -36,6 +36,7 @@ internal sealed record HostSettings
 
     /// <summary>
     /// How long the member that had a name before must be unheard until another directory takes its place (E1).
+    /// The same holds for its address (E15).
     /// </summary>
     public TimeSpan Silence { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -16,7 +16,7 @@ namespace Loom.Raft.Host;
 /// <param name="context">What all parts of the host share.</param>
 /// <param name="running">The replica.</param>
 /// <param name="autopilot">Moves the votes of lost members.</param>
-/// <param name="rpc">Asks the other members for their options.</param>
+/// <param name="rpc">Asks the other members for their options, and hears of those that stop.</param>
 internal sealed class MembershipTasks(
     HostContext context,
     RunningReplica running,
@@ -40,6 +40,7 @@ internal sealed class MembershipTasks(
     private readonly LeaderPlacementTask placement = new(context, running, autopilot.Members);
     private readonly FirstSettings first = new(context.Options, rpc);
     private readonly ObserverLevel observers = new(rpc, context.Log);
+    private readonly DepartureTask departures = new(rpc, context.Now);
     private ConfigurationAt adopted;
     private bool adoptedIsCommitted;
     private long targetsVersion;
@@ -167,7 +168,7 @@ internal sealed class MembershipTasks(
 
     /// <summary>
     /// The leader writes down what was heard of members (a standby's incarnation, changed client URLs: N5), takes
-    /// newcomers in, puts them in their predecessors' places (E1), and moves the votes of lost members (E7).
+    /// newcomers in, puts them in their predecessors' places (E1), and moves the votes of members that are lost (E7) or stop (E14).
     /// </summary>
     private void Improve(long at)
     {
@@ -178,6 +179,7 @@ internal sealed class MembershipTasks(
         {
             improvedVersion = -1;
             autopilot.Rest();
+            _ = departures.Tick(null, autopilot.Members);
             placement.Rest();
             first.Forget();
             running.Board.Autopilot = null;
@@ -187,7 +189,7 @@ internal sealed class MembershipTasks(
         ProposedChange? advised = autopilot.Tick(core, views, directory.Identity.Id, running.Log.LastIndex, at);
         running.Board.Autopilot = autopilot.Advice;
         // Older members read the role of a lost one as "does not vote", which is all that they must know.
-        if ((Replace(at) ?? Promote(at) ?? advised) is { } change)
+        if ((Depart() ?? Replace(at) ?? Promote(at) ?? advised) is { } change)
         {
             log.LogInformation(RaftEvents.MembershipProposed, "Proposing: {Change}", change.What);
             context.Inbox.Post(new ConfigurationRequested(core.Configurations[^1], change.Configuration));
@@ -212,6 +214,15 @@ internal sealed class MembershipTasks(
             context.Inbox.Post(new ConfigurationRequested(adopted, next));
         }
     }
+
+    /// <summary>Only a confirmed leader knows that no earlier leader's change is still under way.</summary>
+    private ProposedChange? Depart() =>
+        departures.Tick(
+            core.IsConfirmed && AutopilotTask.IsSettled(core) && !core.Configuration.IsJoint
+                ? core.Configurations[^1]
+                : null,
+            autopilot.Members
+        );
 
     private ProposedChange? Replace(long at) =>
         Replacement.Next(

@@ -53,6 +53,9 @@ internal abstract class RaftHost(HostSettings settings) : IDisposable
     /// <summary>Status with what the connections know.</summary>
     public abstract RaftNodeStatus Status();
 
+    /// <summary>Gives the vote away, if the options ask for that. Calls are still served meanwhile.</summary>
+    public virtual Task LeaveAsync() => Task.CompletedTask;
+
     /// <summary>Stops new calls, and waits a moment for those that run.</summary>
     public abstract Task DrainAsync();
 

@@ -148,6 +148,11 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
 
     void IPeerEvents.Failed(Exception error) => Post(new HostFailed(error));
 
+    public override Task LeaveAsync() =>
+        Context.Options.LeaveOnStop && IsFormed && Board.Configuration.Members.Count > 1
+            ? new Leaving(Context, Board, Rpc).RunAsync()
+            : Task.CompletedTask;
+
     /// <summary>
     /// Stops new calls, hands leadership over where another member can take it, and waits a moment for the calls that
     /// run.

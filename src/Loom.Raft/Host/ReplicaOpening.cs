@@ -170,6 +170,7 @@ internal sealed class ReplicaOpening(
                 ElectionTimeout = context.Options.ElectionTimeout.Ticks * 100,
                 MaxProposalBytes = context.Options.MaxProposalBytes,
                 SnapshotCatchUpEntries = context.Options.SnapshotCatchUpEntries,
+                DeadAfter = Math.Max(context.Settings.Silence.Ticks, 2 * context.Options.ElectionTimeout.Ticks) * 100,
             },
             core,
             log,

@@ -4,7 +4,7 @@ using Loom.Raft.Options;
 namespace Loom.Raft.Model;
 
 /// <summary>
-/// The settings of a configuration, as text by name (E13). This library acts on the four that are named here. It only
+/// The settings of a configuration, as text by name (E13). This library acts on the five that are named here. It only
 /// keeps the others, for the state machine. Names and texts are in the log: never change their meaning.
 /// </summary>
 internal static class ClusterSettings
@@ -12,6 +12,7 @@ internal static class ClusterSettings
     public const string ReadLeases = "read-leases";
     public const string Goal = "placement-goal";
     public const string FailoverDelay = "autopilot-failover-delay";
+    public const string RemovalDelay = "autopilot-removal-delay";
     public const string PreferredDatacenters = "preferred-datacenters";
 
     public const string On = "on";
@@ -63,6 +64,10 @@ internal static class ClusterSettings
     /// <summary>Zero: the autopilot is off.</summary>
     public static TimeSpan FailoverDelayOf(Configuration configuration, TimeSpan own) =>
         Duration(configuration.Setting(FailoverDelay)) ?? own;
+
+    /// <summary>Zero: no standby is removed.</summary>
+    public static TimeSpan RemovalDelayOf(Configuration configuration, TimeSpan own) =>
+        Duration(configuration.Setting(RemovalDelay)) ?? own;
 
     public static IReadOnlyList<string> PreferredDatacentersOf(
         Configuration configuration,

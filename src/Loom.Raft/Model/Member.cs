@@ -23,6 +23,9 @@ public sealed record Member(
     /// <summary>A standby to which the autopilot has given a vote, until the failure that it was given for is over.</summary>
     public bool IsStandIn { get; init; }
 
+    /// <summary>Its settings name no datacenter, so it stands in one of its own name.</summary>
+    internal bool NamesNoDatacenter => Datacenter == Name;
+
     /// <summary>What messages call it: a member that was added without a name has only its id until it comes.</summary>
     internal string Label => Name.Length > 0 ? Name : Id.ToString();
 }

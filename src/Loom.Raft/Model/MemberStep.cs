@@ -41,7 +41,10 @@ public sealed record MemberStep
     /// <summary>Of a new or changed member: where the others reach it.</summary>
     public IReadOnlyList<string> PeerUrls { get; }
 
-    /// <summary>Takes a new member in.</summary>
+    /// <summary>
+    /// Takes a new member in. A member without a vote may have its peer URL. If that one has been dead for five seconds
+    /// and for two election timeouts, the same change removes it.
+    /// </summary>
     /// <param name="id">An id that no member ever had: draw it at random.</param>
     /// <param name="name">Its name, or empty: the member says it when it comes.</param>
     /// <param name="datacenter">Its datacenter, or empty: the member says it when it comes.</param>

@@ -15,7 +15,7 @@ public enum MembershipRefusal : byte
     /// <summary>Another member has this name.</summary>
     NameTaken = 3,
 
-    /// <summary>Another member has this peer URL.</summary>
+    /// <summary>Another member has this peer URL. It votes, or may still be alive.</summary>
     PeerUrlTaken = 4,
 
     /// <summary>A peer URL cannot be used, or none is given.</summary>

@@ -29,6 +29,7 @@ internal static class RaftNodeOptionsCheck
             .. ElectionErrors(options.ElectionTimeout, options.HeartbeatInterval),
             .. RaftOptionTable.RequestTimeout.Errors(options.RequestTimeout),
             .. RaftOptionTable.AutopilotFailoverDelay.Errors(options.AutopilotFailoverDelay),
+            .. RaftOptionTable.AutopilotRemovalDelay.Errors(options.AutopilotRemovalDelay),
             .. RaftOptionTable.MaxProposalBytes.Errors(options.MaxProposalBytes),
             .. RaftOptionTable.SnapshotCount.Errors(options.SnapshotCount),
             .. RaftOptionTable.SnapshotCatchUpEntries.Errors(options.SnapshotCatchUpEntries),
@@ -60,6 +61,10 @@ internal static class RaftNodeOptionsCheck
         )
         {
             yield return "Seeds makes an observer, which is no member: leave out InitialCluster, ListenPeerUrls and JoinOnly, or leave out Seeds.";
+        }
+        if (options is { Seeds.Count: > 0, LeaveOnStop: true })
+        {
+            yield return "An observer has no vote to give away: set LeaveOnStop on members only.";
         }
         foreach (string seed in options.Seeds)
         {

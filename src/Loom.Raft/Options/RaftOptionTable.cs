@@ -95,6 +95,22 @@ internal static class RaftOptionTable
             MayBeZero = true,
         };
 
+    public static RangeOption<TimeSpan> AutopilotRemovalDelay { get; } =
+        new(
+            nameof(AutopilotRemovalDelay),
+            TimeSpan.FromHours(24),
+            OptionText.Duration,
+            "silence of a standby after which it is removed from the cluster; 0: never"
+        )
+        {
+            Least = TimeSpan.FromSeconds(1),
+            Most = TimeSpan.FromHours(500),
+            MayBeZero = true,
+        };
+
+    public static OptionEntry LeaveOnStop { get; } =
+        new(nameof(LeaveOnStop), "false", "before it stops, a voter gives its vote to a standby of its datacenter");
+
     public static OptionEntry PreferredDatacenters { get; } =
         new(
             nameof(PreferredDatacenters),

@@ -27,7 +27,7 @@ internal sealed record RangeOption<T>(string Name, T Default, Func<T, string> Wr
     public string BoundsIn(Func<T, string> write) =>
         (Least, Most) switch
         {
-            ({ } least, { } most) => $"{write(least)} to {write(most)}",
+            ({ } least, { } most) => $"{(MayBeZero ? "0, or " : "")}{write(least)} to {write(most)}",
             ({ } least, null) => $"{(MayBeZero ? "0, or " : "")}at least {write(least)}",
             (null, { } most) => $"at most {write(most)}",
             _ => IsPositive ? "more than 0" : "",

@@ -47,6 +47,9 @@ internal sealed record ReplicaOptions
     /// </summary>
     public long MaxForwardLag { get; init; } = 5_000;
 
+    /// <summary>A member that is unheard for so long gives its address to a new one (E15), ns. By default none does.</summary>
+    public long DeadAfter { get; init; } = long.MaxValue;
+
     /// <summary>Bounds of one <see cref="ApplyWork"/>.</summary>
     public int MaxApplyEntries { get; init; } = 1024;
 

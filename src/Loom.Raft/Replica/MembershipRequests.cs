@@ -173,7 +173,7 @@ internal sealed class MembershipRequests(
         }
 
         core.Peers(peers);
-        PlannedChange planned = new MembershipPlan(newest.Configuration, IsInStep).Apply(change);
+        PlannedChange planned = new MembershipPlan(newest.Configuration, IsInStep) { IsDead = IsDead }.Apply(change);
         if (planned.Wanted is { } wanted && !probe.IsKnown(now, askedAt, newest.Configuration, wanted))
         {
             return null;
@@ -210,6 +210,13 @@ internal sealed class MembershipRequests(
         return null;
 
         bool KnowsItsPlace(MemberId id) => peers.Exists(p => p.Id == id && Promotion.Knows(p, newest.Index));
+
+        bool IsSilent(PeerView peer) => now - peer.LastHeard >= options.DeadAfter;
+
+        bool IsDead(MemberId id) =>
+            id != options.Id
+            && peers.Exists(p => p.Id == id && IsSilent(p))
+            && !DeadStandbys.IsHeardBy(peers.Where(p => !IsSilent(p)), newest.Configuration, id);
 
         bool IsInStep(MemberId id) =>
             id == options.Id

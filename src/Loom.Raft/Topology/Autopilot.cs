@@ -14,11 +14,15 @@ namespace Loom.Raft.Topology;
 /// <param name="members">What the leader sees of the members.</param>
 internal sealed class Autopilot(long timeout, MemberHealth members)
 {
+    private readonly DeadStandbys deadStandbys = new(members);
     private MemberId[] voters = [];
     private long changedAt = long.MinValue;
 
     /// <summary>The setting may change (E13). The pause since the last change of the voters goes on counting.</summary>
     public long Timeout { get; set; } = timeout;
+
+    /// <summary>A standby that has been dead for so long is removed (E15), ns. Zero: never.</summary>
+    public long RemovalDelay { get; set; }
 
     private VoteReturn Returns => new(Timeout, members);
 
@@ -27,21 +31,33 @@ internal sealed class Autopilot(long timeout, MemberHealth members)
     {
         voters = [];
         changedAt = long.MinValue;
+        deadStandbys.Forget();
     }
 
     /// <summary>On the leader, after each look at the members.</summary>
     /// <param name="current">The configuration in force.</param>
     /// <param name="isSettled">It is committed, and leadership is not being transferred.</param>
-    public AutopilotAdvice Tick(Configuration current, bool isSettled)
+    /// <param name="clusterTime">What an entry would be stamped with now, ns.</param>
+    public AutopilotAdvice Tick(Configuration current, bool isSettled, long clusterTime)
     {
         long now = members.Now;
         NoteChange(current, now);
+        deadStandbys.Watch(longestGap: 2 * Timeout);
         if (current.IsJoint || !isSettled)
         {
             return new AutopilotAdvice(null, "Waiting: the members or the leader are being changed.");
         }
 
         AutopilotAdvice advice = Repair(current) ?? Returns.Next(current) ?? Rest(current);
+        if (advice.Change is null && RemovalDelay > 0)
+        {
+            // The voters stay the same, so a removal needs no pause. What is said of votes matters more than its wait.
+            AutopilotAdvice? removal = deadStandbys.Next(current, RemovalDelay, Timeout, clusterTime);
+            return removal is not null && (removal.Change is not null || advice == AutopilotAdvice.Idle)
+                ? removal
+                : advice;
+        }
+
         long left = changedAt == long.MinValue ? 0 : changedAt + (2 * Timeout) - now;
 #if LOOM_MUTATIONS
         left = Diagnostics.Mutations.On("E7-no-pause") ? 0 : left;

@@ -15,8 +15,8 @@ internal sealed record AutopilotAdvice(Configuration? Change, string Reason)
     public static string Text(long nanoseconds)
     {
         long seconds = Math.Max(1, (nanoseconds + 500_000_000) / 1_000_000_000);
-        return seconds < 120
-            ? string.Create(CultureInfo.InvariantCulture, $"{seconds} s")
-            : string.Create(CultureInfo.InvariantCulture, $"{(seconds + 59) / 60} min");
+        return seconds < 120 ? string.Create(CultureInfo.InvariantCulture, $"{seconds} s")
+            : seconds < 7200 ? string.Create(CultureInfo.InvariantCulture, $"{(seconds + 59) / 60} min")
+            : string.Create(CultureInfo.InvariantCulture, $"{(seconds + 1800) / 3600} h");
     }
 }

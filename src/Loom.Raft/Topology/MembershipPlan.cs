@@ -91,6 +91,9 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
 
     private readonly SortedDictionary<MemberId, Member> members = new(current.Members.ToDictionary(m => m.Id));
 
+    /// <summary>Whether no member has heard this one for a while. By default all members count as alive.</summary>
+    public Func<MemberId, bool> IsDead { get; init; } = static _ => false;
+
     /// <summary>
     /// The refusal of a change that names a member which the cluster does not have; null: it has all of them. Asked
     /// once, at the beginning: later a member may be missing because this very change has removed it.
@@ -191,7 +194,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
             );
         }
 
-        if (UrlsRefused(step) is { } refused)
+        if ((TakeAddresses(step) ?? UrlsRefused(step)) is { } refused)
         {
             return refused;
         }
@@ -199,6 +202,33 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         members.Add(step.Id, new Member(step.Id, 0, step.Name, step.Datacenter, step.Role, [.. step.PeerUrls], []));
         return null;
     }
+
+    /// <summary>A dead member at the new one's address is removed in the same change, so it cannot come back (E15).</summary>
+    private PlannedChange? TakeAddresses(MemberStep step)
+    {
+        foreach (Member holder in members.Values.Where(m => m.PeerUrls.Intersect(step.PeerUrls).Any()).ToArray())
+        {
+            if (WhyKeepsAddress(holder) is { } why)
+            {
+                return PlannedChange.Refused(
+                    MembershipRefusal.PeerUrlTaken,
+                    $"{NameOf(holder)} has the peer URL {holder.PeerUrls.Intersect(step.PeerUrls).First()}, and {why}; give each member its own, or remove {NameOf(holder)} first"
+                );
+            }
+
+            _ = members.Remove(holder.Id);
+        }
+
+        return null;
+    }
+
+    private string? WhyKeepsAddress(Member holder) =>
+        holder.Role == MemberRole.Voter ? "is a voter"
+        : holder.Incarnation == 0 ? "may still come"
+        : !IsDead(holder.Id) ? "was heard a moment ago"
+        : DeadStandbys.WitnessesOf(current, holder).All(witness => IsDead(witness.Id))
+            ? "may only be cut off, with its whole datacenter"
+        : null;
 
     private PlannedChange? Promote(MemberId id)
     {

@@ -45,10 +45,15 @@ public sealed record MembershipPreview(Configuration Configuration, string Place
                 .Select(p => p.Id),
         ];
         PlannedChange planned = MembershipPlan.UnknownOf(current, change)
-            ?? new MembershipPlan(current, IsInStep).Apply(change).Prove(current, missing, change.AcceptRisk);
+            ?? new MembershipPlan(current, IsInStep) { IsDead = IsDead }
+                .Apply(change)
+                .Prove(current, missing, change.AcceptRisk);
         return planned.Wanted is { } wanted
             ? new MembershipPreview(wanted, FurtherLosses.Sentence(wanted, missing, noQuorum: false, status.CutLinks))
             : throw new MembershipRefusedException(planned.Refusal, planned.Reason);
+
+        // Only the leader knows for how long.
+        bool IsDead(MemberId id) => missing.Contains(id) && status.Peers.Any(p => p.Id == id && !p.Connected);
 
         bool IsInStep(MemberId id) =>
             status.Role != NodeRole.Leader

@@ -23,6 +23,9 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
             QuorumSpread.LostTo(Current, Wanted) is null && (SurvivesDatacenter(Wanted) || !SurvivesDatacenter(Current))
         );
 
+    /// <summary>It is safe, and with all members well no less may be lost afterwards.</summary>
+    public bool IsHarmless => IsSafe && !PlacementProof.Of(Wanted).ToleratesLessThan(PlacementProof.Of(Current));
+
     /// <param name="current">The configuration in force.</param>
     /// <param name="demoted">Members that lose their vote.</param>
     /// <param name="promoted">Members that get one. A standby is a stand-in from then on.</param>

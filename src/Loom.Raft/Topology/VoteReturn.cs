@@ -78,7 +78,7 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
         }
 
         VoteMove move = Return(current, back);
-        bool isHarmless = IsHarmless(move);
+        bool isHarmless = move.IsHarmless;
 #if LOOM_MUTATIONS
         if (Diagnostics.Mutations.On("E7-vote-of-any-member"))
         {
@@ -140,16 +140,13 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
             .Where(move => ConfigurationLimits.Exceeded(current, move.Wanted) is null)
             .MaxBy(move =>
                 (
-                    IsHarmless(move),
+                    move.IsHarmless,
                     PlacementProof.Of(move.Wanted).Rank,
                     VotersOf(current).Count(m => move.Demoted.Any(voter => voter.Datacenter == m.Datacenter)),
                     move.IsWithinDatacenter
                 )
             )!;
     }
-
-    private static bool IsHarmless(VoteMove move) =>
-        move.IsSafe && !PlacementProof.Of(move.Wanted).ToleratesLessThan(PlacementProof.Of(move.Current));
 
     private long Left(long wellFor) =>
 #if LOOM_MUTATIONS

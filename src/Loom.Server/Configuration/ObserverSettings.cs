@@ -17,11 +17,13 @@ internal static class ObserverSettings
                 "advertise-client-urls",
             ]
         ),
+        ("an observer has no vote to give away", ["leave-on-stop"]),
         (
             "an observer follows the settings of its cluster",
             [
                 "placement-goal",
                 "autopilot-failover-delay",
+                "autopilot-removal-delay",
                 "preferred-datacenters",
                 "read-leases",
                 "quota-backend-bytes",

@@ -212,6 +212,8 @@ internal static class SettingTable
             $"{RaftOptionTable.PlacementGoal.Help}: two-datacenters or majority"
         ),
         Setting.Of("autopilot-failover-delay", Duration, RaftOptionTable.AutopilotFailoverDelay),
+        Setting.Of("autopilot-removal-delay", Duration, RaftOptionTable.AutopilotRemovalDelay),
+        new("leave-on-stop", SettingKind.Boolean, Works, "false", RaftOptionTable.LeaveOnStop.Help),
         new("preferred-datacenters", Text, Works, "", $"{RaftOptionTable.PreferredDatacenters.Help}, with commas"),
         new("read-leases", SettingKind.Boolean, Works, "false", StoreOptionTable.ReadLeases.Help),
         new(

@@ -43,6 +43,8 @@ internal static class StoreSettings
             // As etcd's.
             RequestTimeout = TimeSpan.FromSeconds(5) + (2 * election),
             AutopilotFailoverDelay = sources.Duration("autopilot-failover-delay"),
+            AutopilotRemovalDelay = sources.Duration("autopilot-removal-delay"),
+            LeaveOnStop = sources.IsOn("leave-on-stop"),
             PreferredDatacenters = sources
                 .Text("preferred-datacenters")
                 .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),

@@ -303,6 +303,9 @@ internal sealed class NodeHost
         Print(IsObserver ? "stopping: draining, closing" : "stopping: handing over, draining, closing");
         systemd.Stopping();
         server.Health.Stopping = true;
+
+        // It has its own timeout. Clients are still served meanwhile, and load balancers move on.
+        await store.LeaveAsync();
         Task limit = Task.Delay(StopLimit, time);
         Task end = HandOverAndEndAsync(store, server);
         if (await Task.WhenAny(end, limit) == end)

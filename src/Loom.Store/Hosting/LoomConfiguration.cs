@@ -50,6 +50,8 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(RaftOptionTable.RequestTimeout, (options, value) => options.RequestTimeout = value)
         .Add(RaftOptionTable.AutopilotFailoverDelay, (options, value) => options.AutopilotFailoverDelay = value)
         .Formerly("AutopilotPatience", nameof(LoomOptions.AutopilotFailoverDelay))
+        .Add(RaftOptionTable.AutopilotRemovalDelay, (options, value) => options.AutopilotRemovalDelay = value)
+        .Add(RaftOptionTable.LeaveOnStop.Name, Boolean, (options, value) => options.LeaveOnStop = value)
         .Add(RaftOptionTable.PreferredDatacenters.Name, List, (options, value) => options.PreferredDatacenters = value)
         .Add(StoreOptionTable.ReadLeases.Name, Boolean, (options, value) => options.ReadLeases = value)
         .Add(StoreOptionTable.MaxRequestBytes, (options, value) => options.MaxRequestBytes = value)

@@ -30,6 +30,8 @@ internal static class OwnSettings
             [nameof(options.ElectionTimeout)] = OptionText.Duration(options.ElectionTimeout),
             [nameof(options.RequestTimeout)] = OptionText.Duration(options.RequestTimeout),
             [FailoverDelayKey] = OptionText.Duration(options.AutopilotFailoverDelay),
+            [nameof(options.AutopilotRemovalDelay)] = OptionText.Duration(options.AutopilotRemovalDelay),
+            [nameof(options.LeaveOnStop)] = options.LeaveOnStop ? "true" : "false",
             [nameof(options.PreferredDatacenters)] = string.Join(',', options.PreferredDatacenters),
             [nameof(options.ReadLeases)] = options.ReadLeases ? "true" : "false",
             [nameof(options.MaxRequestBytes)] = OptionText.Count(options.MaxRequestBytes),

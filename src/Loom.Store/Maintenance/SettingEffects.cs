@@ -21,12 +21,18 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
         : setting == SharedSetting.Quota ? Quota(then.EffectiveQuotaBytes)
         : setting == SharedSetting.History ? History()
         : setting == SharedSetting.FailoverDelay ? FailoverDelay(then.AutopilotFailoverDelay)
+        : setting == SharedSetting.RemovalDelay ? RemovalDelay()
         : PreferredDatacenters();
 
     private static string FailoverDelay(TimeSpan delay) =>
         delay == TimeSpan.Zero
-            ? "Votes do not move by themselves, and votes that have moved do not return."
+            ? "Votes do not move by themselves, and votes that have moved do not return. Dead standbys are not removed."
             : $"A voter that has failed for {GoDuration.Write(delay)} gives its vote to a standby. It gets the vote again after it has been well for {GoDuration.Write(10 * delay)}.";
+
+    private string RemovalDelay() =>
+        then.AutopilotRemovalDelay == TimeSpan.Zero ? "Dead standbys stay until you remove them."
+        : then.AutopilotFailoverDelay == TimeSpan.Zero ? "No standby is removed while autopilot-failover-delay is off."
+        : $"A standby that has been dead for {GoDuration.Write(then.AutopilotRemovalDelay)} is removed for good, also one that is dead already. To come back, it must be added again.";
 
     private string ReadLeases() =>
         then.ReadLeases

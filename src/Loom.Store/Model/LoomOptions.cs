@@ -99,6 +99,20 @@ public sealed class LoomOptions
     public TimeSpan AutopilotFailoverDelay { get; set; } = RaftOptionTable.AutopilotFailoverDelay.Default;
 
     /// <summary>
+    /// A standby that is unheard for so long is removed from the cluster. Only time counts in which another member of its
+    /// datacenter is heard. 0: never. Default 1 day; 0, or 1 s to 500 h. It is the first value of the setting
+    /// "autopilot-removal-delay".
+    /// </summary>
+    public TimeSpan AutopilotRemovalDelay { get; set; } = RaftOptionTable.AutopilotRemovalDelay.Default;
+
+    /// <summary>
+    /// Before it closes, a voter gives its vote to a standby of its datacenter that has caught up, and becomes a standby.
+    /// That adds up to <see cref="RequestTimeout"/> to the close. If no standby takes the vote, the member logs a warning
+    /// and closes as a voter. Set it on standbys too: they then get no vote while they close. Default false.
+    /// </summary>
+    public bool LeaveOnStop { get; set; }
+
+    /// <summary>
     /// Datacenters in which the leader should stand, the best first; the same on every member. The leader hands over
     /// when a voter in a better one has been well for a minute. Default empty: leadership moves to the datacenter that
     /// two thirds of the writes come from. It is the first value of the setting "preferred-datacenters".
@@ -315,6 +329,8 @@ public sealed class LoomOptions
             SnapshotBytesPerSecond = SnapshotBytesPerSecond,
             RequestTimeout = RequestTimeout,
             AutopilotFailoverDelay = AutopilotFailoverDelay,
+            AutopilotRemovalDelay = AutopilotRemovalDelay,
+            LeaveOnStop = LeaveOnStop,
             PreferredDatacenters = PreferredDatacenters,
             FirstSettings = SharedSetting.FirstValues(this),
             TestPeerDelays = TestPeerDelays,

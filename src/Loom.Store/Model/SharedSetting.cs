@@ -66,11 +66,16 @@ internal sealed record SharedSetting(
             "--autopilot-failover-delay, LoomOptions.AutopilotFailoverDelay",
             "off, or a duration from 1s to 500h such as 30s",
             options => ClusterSettings.DurationOrOff(options.AutopilotFailoverDelay),
-            text =>
-                ClusterSettings.Duration(text) is { TotalHours: <= 500 } delay
-                && !RaftOptionTable.AutopilotFailoverDelay.IsTooSmall(delay)
-                    ? ClusterSettings.DurationOrOff(delay)
-                    : null
+            text => ParseDelay(text, RaftOptionTable.AutopilotFailoverDelay)
+        );
+
+    public static SharedSetting RemovalDelay { get; } =
+        new(
+            ClusterSettings.RemovalDelay,
+            "--autopilot-removal-delay, LoomOptions.AutopilotRemovalDelay",
+            "off, or a duration from 1s to 500h such as 24h",
+            options => ClusterSettings.DurationOrOff(options.AutopilotRemovalDelay),
+            text => ParseDelay(text, RaftOptionTable.AutopilotRemovalDelay)
         );
 
     public static SharedSetting PreferredDatacenters { get; } =
@@ -83,7 +88,7 @@ internal sealed record SharedSetting(
         );
 
     public static IReadOnlyList<SharedSetting> All { get; } =
-    [ReadLeases, Goal, Quota, History, FailoverDelay, PreferredDatacenters];
+    [ReadLeases, Goal, Quota, History, FailoverDelay, RemovalDelay, PreferredDatacenters];
 
     /// <summary>
     /// What a member offers as first values. The goal is fixed when the cluster forms. A value that the text cannot
@@ -112,6 +117,7 @@ internal sealed record SharedSetting(
         options.PlacementGoal = cluster.Goal;
         options.ReadLeases = cluster.ReadLeaseDuration > TimeSpan.Zero;
         options.AutopilotFailoverDelay = ClusterSettings.FailoverDelayOf(cluster, own.AutopilotFailoverDelay);
+        options.AutopilotRemovalDelay = ClusterSettings.RemovalDelayOf(cluster, own.AutopilotRemovalDelay);
         options.PreferredDatacenters = ClusterSettings.PreferredDatacentersOf(cluster, own.PreferredDatacenters);
         return options;
     }
@@ -134,4 +140,9 @@ internal sealed record SharedSetting(
     /// <summary>The value that a member with these options goes by.</summary>
     public ClusterSetting Describe(Configuration cluster, LoomOptions own) =>
         new(Name, cluster.Setting(Name) ?? Own(own), IsShared: cluster.Setting(Name) is not null, Values);
+
+    private static string? ParseDelay(string text, RangeOption<TimeSpan> option) =>
+        ClusterSettings.Duration(text) is { TotalHours: <= 500 } delay && !option.IsTooSmall(delay)
+            ? ClusterSettings.DurationOrOff(delay)
+            : null;
 }

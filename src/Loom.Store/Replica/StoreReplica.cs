@@ -175,7 +175,10 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         }
     }
 
-    /// <summary>Transfers leadership, drains and closes within five seconds.</summary>
+    /// <inheritdoc cref="IRaftNode.LeaveAsync"/>
+    public Task LeaveAsync() => node.LeaveAsync();
+
+    /// <summary>Leaves. Then it transfers leadership, drains and closes within five seconds.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref disposed, 1) != 0 || isLent)
@@ -183,6 +186,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
             return;
         }
 
+        // First: this member may lead meanwhile, and leases must still expire.
+        await LeaveAsync().ConfigureAwait(false);
         bounded.Dispose();
         load?.Dispose();
         Observer?.Dispose();

@@ -16,6 +16,7 @@ internal sealed class RealCluster : IAsyncDisposable
         StringComparer.Ordinal
     );
 
+    /// <param name="members">Each as name or name@datacenter. By default each has a datacenter of its own.</param>
     public RealCluster(params (string Name, MemberRole Role)[] members)
     {
         int[] ports = FreePorts.Take(members.Length);
@@ -25,7 +26,13 @@ internal sealed class RealCluster : IAsyncDisposable
                 :
                 [
                     .. members.Select(
-                        (m, i) => new InitialMember(m.Name, "dc-" + m.Name, m.Role, [$"http://127.0.0.1:{ports[i]}"])
+                        (m, i) =>
+                            new InitialMember(
+                                m.Name.Split('@')[0],
+                                m.Name.Split('@').ElementAtOrDefault(1) ?? "dc-" + m.Name,
+                                m.Role,
+                                [$"http://127.0.0.1:{ports[i]}"]
+                            )
                     ),
                 ];
     }

@@ -21,6 +21,7 @@ internal sealed class AutopilotRun
     private readonly long gap;
     private readonly Autopilot autopilot;
     private long now = Second;
+    private long slept;
 
     /// <param name="initial">The members. The first one leads.</param>
     /// <param name="timeout">Seconds until a silent voter gives its vote away.</param>
@@ -44,6 +45,13 @@ internal sealed class AutopilotRun
     public MemberId Leader { get; private set; } = new(1);
 
     public bool IsSettled { get; set; } = true;
+
+    /// <summary>Seconds until a dead standby is removed; 0: never.</summary>
+    public long RemovalDelay
+    {
+        get => autopilot.RemovalDelay / Second;
+        set => autopilot.RemovalDelay = value * Second;
+    }
 
     public int Changes { get; private set; }
 
@@ -110,6 +118,9 @@ internal sealed class AutopilotRun
         }
     }
 
+    /// <summary>All machines sleep. The clock goes on, and cluster time does not.</summary>
+    public void Sleep(int seconds) => (now, slept) = (now + (seconds * Second), slept + (seconds * Second));
+
     /// <summary>What the leader does when a member comes with another directory and has caught up.</summary>
     public void Replace(Member newcomer)
     {
@@ -134,7 +145,7 @@ internal sealed class AutopilotRun
             End,
             now
         );
-        AutopilotAdvice advice = autopilot.Tick(Current, IsSettled);
+        AutopilotAdvice advice = autopilot.Tick(Current, IsSettled, clusterTime: now - slept);
         Reason = advice.Reason;
         if (advice.Change is not { } change)
         {

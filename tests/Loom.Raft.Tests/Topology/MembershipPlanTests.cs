@@ -88,6 +88,35 @@ public sealed class MembershipPlanTests
         );
     }
 
+    [TestCase(4, "4", null)]
+    [TestCase(4, "", "was heard a moment ago")]
+    [TestCase(4, "3 4", "may only be cut off")]
+    [TestCase(3, "3", "is a voter")]
+    public void A_new_member_takes_the_address_of_a_dead_standby_only(int holder, string dead, string? refusal)
+    {
+        Configuration before = Placements.Of(PlacementGoal.Majority, "east ~east west ~west south");
+        MembershipChange add = new([
+            MemberStep.Add(new MemberId(7), "m7", "west", MemberRole.Standby, [$"http://m{holder}:1"]),
+        ]);
+        PlannedChange planned = new MembershipPlan(before, _ => true)
+        {
+            IsDead = id => dead.Contains($"{id.Value}", StringComparison.Ordinal),
+        }.Apply(add);
+        if (refusal is not null)
+        {
+            Assert.That(planned.Refusal, Is.EqualTo(MembershipRefusal.PeerUrlTaken));
+            Assert.That(planned.Reason, Does.Contain(refusal));
+            return;
+        }
+
+        Assert.That(planned.Wanted!.Members.Select(m => m.Name), Is.EqualTo(["m1", "m2", "m3", "m5", "m7"]));
+        Assert.That(
+            new MembershipPlan(planned.Wanted, _ => true).Apply(add).Wanted!.Members,
+            Is.EqualTo(planned.Wanted.Members),
+            "a repeated request changes nothing"
+        );
+    }
+
     /// <summary>What no member could read or dial would end them all.</summary>
     [TestCase("10.0.0.4:2380")]
     [TestCase("http://m7")]

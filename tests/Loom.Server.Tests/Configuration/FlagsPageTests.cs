@@ -28,6 +28,8 @@ internal sealed class FlagsPageTests
         "reported-etcd-version",
         "preferred-datacenters",
         "read-leases",
+        "autopilot-removal-delay",
+        "leave-on-stop",
         "observer",
         "seeds",
     ];

@@ -26,6 +26,7 @@ internal sealed class VoteMoves
             new RaftNodeOptions
             {
                 AutopilotFailoverDelay = isOn ? TimeSpan.FromTicks(swarm.FailoverDelay / 100) : TimeSpan.Zero,
+                AutopilotRemovalDelay = TimeSpan.Zero,
                 ElectionTimeout = TimeSpan.FromTicks(swarm.ElectionTimeout / 100),
             }
         );

@@ -65,6 +65,7 @@ internal sealed class NodeTests : BrowserTest
     }
 
     [Test]
+    [Category(Tier.Full)]
     public async Task A_member_counts_its_observers_and_an_observer_calls_no_member_down()
     {
         using ProcessCluster node = new(["east1@east"]);

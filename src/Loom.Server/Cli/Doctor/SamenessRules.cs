@@ -14,6 +14,7 @@ internal static class SamenessRules
         (nameof(LoomOptions.QuotaBytes), "--quota-backend-bytes"),
         (nameof(LoomOptions.MaxTransactionOperations), "--max-txn-ops"),
         (nameof(LoomOptions.AutopilotFailoverDelay), "--autopilot-failover-delay"),
+        (nameof(LoomOptions.AutopilotRemovalDelay), "--autopilot-removal-delay"),
         (nameof(LoomOptions.PreferredDatacenters), "--preferred-datacenters"),
         (nameof(LoomOptions.AutoCompactionPeriod), "--auto-compaction-retention"),
         (nameof(LoomOptions.AutoCompactionRevisions), "--auto-compaction-retention"),

@@ -53,6 +53,13 @@ internal sealed class MemberChangeCommand
                 (invoker, call) => new Cluster.ClusterClient(invoker).ChangeMembersAsync(request, call)
             );
             MemberTable.Write(session.Data, after.Members);
+            foreach (ClusterMember dead in before.Members.Where(old => HasLostAddress(old, request, after)))
+            {
+                session.Note(
+                    $"note: {MemberTable.NameOf(dead)} is dead and had this address, so this change removes it"
+                );
+            }
+
             session.Note($"note: {after.Placement}");
             if (Later(after.Members, before.PlacementGoal) is { } later)
             {
@@ -77,6 +84,10 @@ internal sealed class MemberChangeCommand
 
             return ExitCode.Ok;
         });
+
+    private static bool HasLostAddress(ClusterMember old, ChangeMembersRequest request, ChangeMembersResponse after) =>
+        after.Members.All(member => member.Id != old.Id)
+        && request.Changes.Any(change => change.PeerUrls.Intersect(old.PeerUrls).Any());
 
     /// <summary>What may be lost once those vote that are still to copy the data: it is what they were added for.</summary>
     private static string? Later(IReadOnlyList<ClusterMember> members, string goal)

@@ -1,0 +1,87 @@
+using System.Buffers.Binary;
+using System.Text;
+using Loom.Raft.Diagnostics;
+using Loom.Raft.Options;
+using Loom.Raft.Topology;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Raft.Host;
+
+/// <summary>
+/// What a member with <see cref="RaftNodeOptions.LeaveOnStop"/> does before it closes (E14): it tells the leader, and
+/// serves until its vote has moved. A standby tells the leader too, so that it gets no vote in its last moment.
+/// </summary>
+internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc rpc)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    private bool IsVoter => board.Configuration.Voters.Contains(board.Status.MemberId);
+
+    /// <summary>Ends within the request timeout, and never throws. Whatever the outcome, the member may close then.</summary>
+    public async Task RunAsync()
+    {
+        bool wasVoter = IsVoter;
+        (DepartureState state, string reason) = await AskUntilDecidedAsync().ConfigureAwait(false);
+        if (state == DepartureState.HasNoVote)
+        {
+            if (wasVoter)
+            {
+                context.Log.LogInformation(
+                    RaftEvents.VoteGiven,
+                    "This member has given its vote to a standby, and stops as a standby"
+                );
+            }
+        }
+        else if (wasVoter || IsVoter)
+        {
+            context.Log.LogWarning(
+                RaftEvents.VoteKept,
+                "This member stops, and could not give its vote away: {Reason}. Start it again, or see loom status before you stop another voter",
+                reason.TrimEnd('.')
+            );
+        }
+    }
+
+    private async Task<(DepartureState State, string Reason)> AskUntilDecidedAsync()
+    {
+        TimeSpan limit = context.Options.RequestTimeout;
+        long until = context.Now() + (limit.Ticks * 100);
+        string reason = "no leader is known";
+        while (TimeSpan.FromTicks((until - context.Now()) / 100) is { Ticks: > 0 } left)
+        {
+            RaftNodeStatus status = board.Status;
+
+            // Without a quorum a voter stays: the others may need it for the next election.
+            if (status.Failure is not null || (status.NoQuorum && !IsVoter))
+            {
+                return (DepartureState.KeepsVote, status.Failure ?? "it hears no leader with a quorum");
+            }
+
+            if (!status.Leader.IsNone)
+            {
+                (DepartureState state, reason) = await AskAsync(status, left).ConfigureAwait(false);
+                if (state != DepartureState.Waits)
+                {
+                    return (state, reason);
+                }
+            }
+
+            await Task.Delay(Pause).ConfigureAwait(false);
+        }
+
+        return (DepartureState.Waits, $"after {OptionText.Duration(limit)}, {reason}");
+    }
+
+    /// <summary>A leader that hangs is replaced within two election timeouts, so one request waits for only one.</summary>
+    private async Task<(DepartureState State, string Reason)> AskAsync(RaftNodeStatus status, TimeSpan left)
+    {
+        byte[] request = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(request, status.MemberId.Value);
+        TimeSpan timeout = TimeSpan.FromTicks(Math.Min(left.Ticks, context.Options.ElectionTimeout.Ticks));
+        MemberResponse response = await rpc.CallAsync(status.Leader, DepartureTask.Topic, request, timeout)
+            .ConfigureAwait(false);
+        return response.Bytes.Span is [byte state, .. var reason]
+            ? ((DepartureState)state, Encoding.UTF8.GetString(reason))
+            : (DepartureState.Waits, $"the leader {response.Problem}");
+    }
+}

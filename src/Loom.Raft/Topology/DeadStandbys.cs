@@ -1,0 +1,164 @@
+using System.Globalization;
+using Loom.Raft.Consensus;
+using Loom.Raft.Model;
+
+namespace Loom.Raft.Topology;
+
+/// <summary>
+/// Removes a standby that has been dead for long (E15). Its silence counts only while the leader hears its datacenter.
+/// Each deployment brings a new leader, so the configuration records since when a standby is dead, in cluster time.
+/// Pure: time comes with what the leader sees.
+/// </summary>
+/// <param name="members">What the leader sees of the members.</param>
+internal sealed class DeadStandbys(MemberHealth members)
+{
+    /// <summary>Among the settings of a configuration: "id=seconds" with commas. Older members keep it, and ignore it.</summary>
+    public const string Record = "dead-standbys";
+
+    private const long Second = 1_000_000_000;
+    private const long LongestProof = 300 * Second;
+
+    // So many fit into one setting. Further ones are recorded when these are gone.
+    private const int MostRecorded = 32;
+
+    private long watchedSince = long.MinValue;
+    private long watchedAt;
+
+    /// <summary>Members whose sign of life shows that the network reaches this one's place.</summary>
+    public static IEnumerable<Member> WitnessesOf(Configuration current, Member member)
+    {
+        Member[] others = [.. current.Members.Where(m => m.Id != member.Id && m.Incarnation != 0)];
+        return member.NamesNoDatacenter && others.All(m => m.Datacenter != member.Datacenter)
+            ? others
+            : others.Where(m => m.Datacenter == member.Datacenter);
+    }
+
+    /// <summary>One of these peers has a connection with the member. So it lives, even if the leader is cut off from it.</summary>
+    public static bool IsHeardBy(IEnumerable<PeerView> peers, Configuration current, MemberId id) =>
+        peers.Any(peer => peer.Id != id && new VoterBits(current, peer.Hears).Contains(id));
+
+    /// <summary>This member does not lead.</summary>
+    public void Forget() => watchedSince = long.MinValue;
+
+    /// <summary>At each look. Time in which this process did not run says nothing about a standby.</summary>
+    /// <param name="longestGap">Between two looks, ns.</param>
+    public void Watch(long longestGap)
+    {
+        bool isNew = watchedSince == long.MinValue || members.Now - watchedAt > longestGap;
+        (watchedSince, watchedAt) = (isNew ? members.Now : watchedSince, members.Now);
+    }
+
+    /// <summary>A removal, a new record, or what the leader waits for; null: no standby is dead.</summary>
+    /// <param name="current">The configuration in force. It is committed, and not joint.</param>
+    /// <param name="delay">So long a standby must be dead, ns.</param>
+    /// <param name="failoverDelay">Of the autopilot, ns. A lost vote moves before any member is removed.</param>
+    /// <param name="clusterTime">It goes on from leader to leader, ns.</param>
+    public AutopilotAdvice? Next(Configuration current, long delay, long failoverDelay, long clusterTime)
+    {
+        // Each leader sees the silence itself for so long, whatever the record says: an older leader clears no record.
+        long proof = Math.Max(Math.Min(delay / 4, LongestProof), 2 * failoverDelay);
+        SortedDictionary<MemberId, long> since = DeadSince(current, proof, clusterTime);
+        Member[] dead =
+        [
+            .. current
+                .Members.Where(m => since.ContainsKey(m.Id) && SeenDeadFor(current, m) >= proof)
+                .Where(m => !IsHeardBy(members.Peers.Where(peer => !peer.IsMissing), current, m.Id))
+                .OrderBy(m => since[m.Id]),
+        ];
+        long deadFor = dead.Length == 0 ? 0 : clusterTime - since[dead[0].Id];
+        if (dead.Length > 0 && deadFor >= delay)
+        {
+            _ = since.Remove(dead[0].Id);
+            Configuration without = current with { Members = [.. current.Members.Where(m => m.Id != dead[0].Id)] };
+            return new AutopilotAdvice(
+                WithRecord(StandIns.Settle(current, without), since),
+                $"{Silence()}: it is removed from the cluster."
+            );
+        }
+
+        Configuration recorded = WithRecord(current, since);
+        return recorded.Setting(Record) != current.Setting(Record)
+                ? new AutopilotAdvice(
+                    recorded,
+                    $"The cluster records which standbys are dead: {Names(current, since)}."
+                )
+            : dead.Length > 0
+                ? new AutopilotAdvice(null, $"{Silence()}. It is removed in {AutopilotAdvice.Text(delay - deadFor)}.")
+            : null;
+
+        string Silence() => $"{dead[0].Label} has been unheard for {AutopilotAdvice.Text(deadFor)}";
+    }
+
+    private static string Names(Configuration current, SortedDictionary<MemberId, long> since) =>
+        since.Count == 0 ? "none" : AutopilotAdvice.Names(current.Members.Where(m => since.ContainsKey(m.Id)));
+
+    /// <summary>A place that no member has come for is an operator's plan. A namesake is about to replace the member (E1).</summary>
+    private static bool MayBeRemoved(Configuration current, Member member) =>
+        member.Role.IsStandby() && member.Incarnation != 0 && current.Members.Count(m => m.Name == member.Name) == 1;
+
+    private SortedDictionary<MemberId, long> DeadSince(Configuration current, long proof, long clusterTime)
+    {
+        SortedDictionary<MemberId, long> recorded = Read(current.Setting(Record));
+        SortedDictionary<MemberId, long> since = [];
+        foreach (Member standby in current.Members.Where(m => MayBeRemoved(current, m)))
+        {
+            if (recorded.TryGetValue(standby.Id, out long then) && !EndsRecord(current, standby, proof))
+            {
+                since[standby.Id] = then;
+            }
+            else if (
+                members.UnheardFor(standby.Id) >= proof
+                && SeenDeadFor(current, standby) is var seen
+                && seen >= proof
+            )
+            {
+                since[standby.Id] = Math.Max(0, clusterTime - seen);
+            }
+        }
+
+        return since;
+    }
+
+    /// <summary>This leader has heard it lately, or hears nothing of its datacenter. A new leader counts all as just heard.</summary>
+    private bool EndsRecord(Configuration current, Member standby, long proof) =>
+        members.UnheardFor(standby.Id) < Math.Min(proof, members.Now - watchedSince)
+        || WitnessesOf(current, standby).All(witness => members.UnheardFor(witness.Id) >= proof);
+
+    private long SeenDeadFor(Configuration current, Member standby) =>
+        Math.Min(
+            Math.Min(members.UnheardFor(standby.Id), members.Now - watchedSince),
+            WitnessesOf(current, standby).Select(witness => members.WellFor(witness.Id)).DefaultIfEmpty().Max()
+        );
+
+    /// <summary>Before feature level 8 a configuration has no settings. Then each leader counts anew.</summary>
+    private static Configuration WithRecord(Configuration current, SortedDictionary<MemberId, long> since)
+    {
+        IEnumerable<string> entries = since
+            .OrderBy(one => Seconds(one.Value))
+            .Take(MostRecorded)
+            .Select(one => string.Create(CultureInfo.InvariantCulture, $"{one.Key.Value:x}={Seconds(one.Value)}"));
+        return current.FeatureLevel < FeatureLevel.Settings ? current
+            : since.Count == 0 ? current with { Settings = current.Settings.Remove(Record) }
+            : current.WithSetting(Record, string.Join(',', entries)) ?? current;
+
+        static long Seconds(long nanoseconds) => (nanoseconds + Second - 1) / Second;
+    }
+
+    private static SortedDictionary<MemberId, long> Read(string? text)
+    {
+        SortedDictionary<MemberId, long> since = [];
+        foreach (string entry in ClusterSettings.Names(text ?? ""))
+        {
+            if (
+                entry.Split('=') is [string id, string time]
+                && ulong.TryParse(id, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong member)
+                && uint.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out uint seconds)
+            )
+            {
+                since[new MemberId(member)] = seconds * Second;
+            }
+        }
+
+        return since;
+    }
+}
