@@ -15,24 +15,32 @@ internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc 
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    private bool IsVoter => board.Configuration.Voters.Contains(board.Status.MemberId);
+    private bool hasVoted;
+
+    /// <summary>It has had a vote since it began to stop. Until the move is committed, an election may need that vote.</summary>
+    private bool HasVoted()
+    {
+        Configuration cluster = board.Configuration;
+        return hasVoted |= cluster.Voters.Concat(cluster.OutgoingVoters).Contains(board.Status.MemberId);
+    }
 
     /// <summary>Ends within the request timeout, and never throws. Whatever the outcome, the member may close then.</summary>
     public async Task RunAsync()
     {
-        bool wasVoter = IsVoter;
         (DepartureState state, string reason) = await AskUntilDecidedAsync().ConfigureAwait(false);
+        if (!HasVoted())
+        {
+            return;
+        }
+
         if (state == DepartureState.HasNoVote)
         {
-            if (wasVoter)
-            {
-                context.Log.LogInformation(
-                    RaftEvents.VoteGiven,
-                    "This member has given its vote to a standby, and stops as a standby"
-                );
-            }
+            context.Log.LogInformation(
+                RaftEvents.VoteGiven,
+                "This member has given its vote to a standby, and stops as a standby"
+            );
         }
-        else if (wasVoter || IsVoter)
+        else
         {
             context.Log.LogWarning(
                 RaftEvents.VoteKept,
@@ -52,7 +60,7 @@ internal sealed class Leaving(HostContext context, StatusBoard board, MemberRpc 
             RaftNodeStatus status = board.Status;
 
             // Without a quorum a voter stays: the others may need it for the next election.
-            if (status.Failure is not null || (status.NoQuorum && !IsVoter))
+            if ((!HasVoted() && status.NoQuorum) || status.Failure is not null)
             {
                 return (DepartureState.KeepsVote, status.Failure ?? "it hears no leader with a quorum");
             }

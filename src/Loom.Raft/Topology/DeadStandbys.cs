@@ -21,6 +21,7 @@ internal sealed class DeadStandbys(MemberHealth members)
     // So many fit into one setting. Further ones are recorded when these are gone.
     private const int MostRecorded = 32;
 
+    private readonly SortedDictionary<MemberId, long> heardByOthersAt = [];
     private long watchedSince = long.MinValue;
     private long watchedAt;
 
@@ -57,12 +58,12 @@ internal sealed class DeadStandbys(MemberHealth members)
     {
         // Each leader sees the silence itself for so long, whatever the record says: an older leader clears no record.
         long proof = Math.Max(Math.Min(delay / 4, LongestProof), 2 * failoverDelay);
+        NoteWhatOthersHear(current);
         SortedDictionary<MemberId, long> since = DeadSince(current, proof, clusterTime);
         Member[] dead =
         [
             .. current
                 .Members.Where(m => since.ContainsKey(m.Id) && SeenDeadFor(current, m) >= proof)
-                .Where(m => !IsHeardBy(members.Peers.Where(peer => !peer.IsMissing), current, m.Id))
                 .OrderBy(m => since[m.Id]),
         ];
         long deadFor = dead.Length == 0 ? 0 : clusterTime - since[dead[0].Id];
@@ -96,6 +97,29 @@ internal sealed class DeadStandbys(MemberHealth members)
     private static bool MayBeRemoved(Configuration current, Member member) =>
         member.Role.IsStandby() && member.Incarnation != 0 && current.Members.Count(m => m.Name == member.Name) == 1;
 
+    /// <summary>Otherwise one restart would remove a standby that only the leader has not heard for a day.</summary>
+    private void NoteWhatOthersHear(Configuration current)
+    {
+        foreach (MemberId gone in heardByOthersAt.Keys.Where(id => current.Find(id) is null).ToArray())
+        {
+            _ = heardByOthersAt.Remove(gone);
+        }
+
+        foreach (PeerView missing in members.Peers.Where(peer => peer.IsMissing))
+        {
+            if (IsHeardBy(members.Peers.Where(peer => !peer.IsMissing), current, missing.Id))
+            {
+                heardByOthersAt[missing.Id] = members.Now;
+            }
+        }
+    }
+
+    /// <summary>By the leader, and by the members that it hears.</summary>
+    private long UnheardFor(Member standby) =>
+        heardByOthersAt.TryGetValue(standby.Id, out long at)
+            ? Math.Min(members.UnheardFor(standby.Id), members.Now - at)
+            : members.UnheardFor(standby.Id);
+
     private SortedDictionary<MemberId, long> DeadSince(Configuration current, long proof, long clusterTime)
     {
         SortedDictionary<MemberId, long> recorded = Read(current.Setting(Record));
@@ -107,7 +131,7 @@ internal sealed class DeadStandbys(MemberHealth members)
                 since[standby.Id] = then;
             }
             else if (
-                members.UnheardFor(standby.Id) >= proof
+                UnheardFor(standby) >= proof
                 && SeenDeadFor(current, standby) is var seen
                 && seen >= proof
             )
@@ -119,14 +143,14 @@ internal sealed class DeadStandbys(MemberHealth members)
         return since;
     }
 
-    /// <summary>This leader has heard it lately, or hears nothing of its datacenter. A new leader counts all as just heard.</summary>
+    /// <summary>It was heard lately, or this leader hears nothing of its datacenter. A new leader counts all as just heard.</summary>
     private bool EndsRecord(Configuration current, Member standby, long proof) =>
-        members.UnheardFor(standby.Id) < Math.Min(proof, members.Now - watchedSince)
+        UnheardFor(standby) < Math.Min(proof, members.Now - watchedSince)
         || WitnessesOf(current, standby).All(witness => members.UnheardFor(witness.Id) >= proof);
 
     private long SeenDeadFor(Configuration current, Member standby) =>
         Math.Min(
-            Math.Min(members.UnheardFor(standby.Id), members.Now - watchedSince),
+            Math.Min(UnheardFor(standby), members.Now - watchedSince),
             WitnessesOf(current, standby).Select(witness => members.WellFor(witness.Id)).DefaultIfEmpty().Max()
         );
 

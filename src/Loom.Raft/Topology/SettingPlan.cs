@@ -25,6 +25,12 @@ internal static class SettingPlan
             );
         }
 
+        // While removals are off, no leader notes that a recorded standby is back (E15).
+        if (name is ClusterSettings.RemovalDelay or ClusterSettings.FailoverDelay && value == ClusterSettings.Off)
+        {
+            wanted = wanted with { Settings = wanted.Settings.Remove(DeadStandbys.Record) };
+        }
+
         return JointConsensus.CanCommit(wanted)
             ? PlannedChange.To(wanted)
             : PlannedChange.Refused(

@@ -107,12 +107,43 @@ public sealed class DeadStandbysTests
     }
 
     [Test]
-    public void A_standby_that_only_the_leader_does_not_hear_stays()
+    public void The_time_in_which_another_member_hears_a_standby_does_not_count()
     {
         run.Away(4);
+        Pass(10);
         run.See(3, peer => peer with { Hears = 0b111111 });
         Pass(62);
+        Assert.That((run.Roles, run.Current.Settings.Count), Is.EqualTo((Usual, 0)));
+        run.See(3, peer => peer with { Hears = 0b110111 });
+        Pass(58);
         Assert.That(run.Roles, Is.EqualTo(Usual));
+        Pass(4);
+        Assert.That(run.Roles, Is.EqualTo("east ~east west south ~south"));
+    }
+
+    [Test]
+    public void A_datacenter_that_returns_from_a_long_cut_finds_its_suspended_voter_and_its_standby()
+    {
+        Form("east ~east west ~west south ~south ~north");
+        run.Away(5, 6);
+        Pass(180);
+        Assert.That(run.Roles, Is.EqualTo("east ~east west ~west Suspended south ~south north"));
+        run.Back(6);
+        Pass(30);
+        run.Back(5);
+        Pass(90);
+        Assert.That(run.Roles, Is.EqualTo("east ~east west ~west south ~south ~north"));
+    }
+
+    [TestCase(ClusterSettings.RemovalDelay, ClusterSettings.Off, false)]
+    [TestCase(ClusterSettings.FailoverDelay, ClusterSettings.Off, false)]
+    [TestCase(ClusterSettings.RemovalDelay, "2h", true)]
+    public void The_record_ends_when_removals_are_switched_off(string setting, string value, bool stays)
+    {
+        run.Away(4);
+        Pass(10);
+        Configuration after = SettingPlan.Apply(run.Current, setting, value).Wanted!;
+        Assert.That(after.Settings.ContainsKey(DeadStandbys.Record), Is.EqualTo(stays));
     }
 
     [Test]
