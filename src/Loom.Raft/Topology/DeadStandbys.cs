@@ -130,11 +130,7 @@ internal sealed class DeadStandbys(MemberHealth members)
             {
                 since[standby.Id] = then;
             }
-            else if (
-                UnheardFor(standby) >= proof
-                && SeenDeadFor(current, standby) is var seen
-                && seen >= proof
-            )
+            else if (UnheardFor(standby) >= proof && SeenDeadFor(current, standby) is var seen && seen >= proof)
             {
                 since[standby.Id] = Math.Max(0, clusterTime - seen);
             }
