@@ -41,7 +41,7 @@ internal static class OptionText
         return string.Create(CultureInfo.InvariantCulture, $"{size:0.#} {units[unit]}");
     }
 
-    /// <summary>In the largest unit that leaves a whole number: "10 min", "100 ms".</summary>
+    /// <summary>In the largest unit that leaves a whole number: "10 min", "100 ms". One day is "24 h".</summary>
     public static string Duration(TimeSpan value)
     {
         if (value == TimeSpan.Zero)
@@ -50,7 +50,7 @@ internal static class OptionText
         }
 
         (TimeSpan unit, string name) = Units.FirstOrDefault(
-            each => value.Ticks % each.Unit.Ticks == 0,
+            each => value.Ticks % each.Unit.Ticks == 0 && (value, each.Name) is not ({ TotalDays: 1 }, "days"),
             (Unit: TimeSpan.FromMilliseconds(1), Name: "ms")
         );
         return string.Create(CultureInfo.InvariantCulture, $"{value / unit} {name}");

@@ -100,7 +100,7 @@ public sealed class LoomOptions
 
     /// <summary>
     /// A standby that is unheard for so long is removed from the cluster. Only time counts in which another member of its
-    /// datacenter is heard. 0: never. Default 1 day; 0, or 1 s to 500 h. It is the first value of the setting
+    /// datacenter is heard. 0: never. Default 24 h; 0, or 1 s to 500 h. It is the first value of the setting
     /// "autopilot-removal-delay".
     /// </summary>
     public TimeSpan AutopilotRemovalDelay { get; set; } = RaftOptionTable.AutopilotRemovalDelay.Default;
