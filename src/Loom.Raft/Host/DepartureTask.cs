@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text;
-using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Topology;
 
