@@ -222,7 +222,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
             query = query with { From = now.Next };
         }
 
-        return new ResumingWatch(calls.Core.Runner, calls.Credentials, calls.Core.Seen, query).ReadAsync(
+        return new ResumingWatch(calls.Core, calls.Credentials, ClientTranslation.Request(query)).ReadAsync(
             cancellationToken
         );
     }

@@ -14,6 +14,9 @@ internal static class DataWatch
 {
     private static readonly TimeSpan BookmarkInterval = TimeSpan.FromSeconds(2);
 
+    // A reader of the history waits to learn that it has all of it. So the pauses begin short, and double.
+    private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(8);
+
     public static async Task RunAsync(
         ILoomReplica caller,
         Wire.WatchCreateRequest request,
@@ -24,16 +27,19 @@ internal static class DataWatch
         await using LoomWatchStream watches = caller.OpenWatches();
         watches.Add(0, WatchTranslation.Query(request));
         long told = request.StartRevision - 1;
+        await responses.WriteAsync(new WatchNews { Revision = told, Bookmark = true }, ending);
+        TimeSpan interval = FirstInterval;
         Task<bool>? more = null;
         while (true)
         {
             more ??= watches.WaitToReadAsync(ending).AsTask();
             await ((Task)more)
-                .WaitAsync(BookmarkInterval, CancellationToken.None)
+                .WaitAsync(interval, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!more.IsCompleted)
             {
-                watches.RequestProgress();
+                interval =
+                    watches.RequestProgress() || 2 * interval > BookmarkInterval ? BookmarkInterval : 2 * interval;
                 continue;
             }
 

@@ -97,7 +97,8 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
 
             if (servers.Failure is { } failure)
             {
-                call.Cause = failure.IsTransient ? failure : throw call.Fail(new(failure.Code, failure.Text));
+                call.Cause =
+                    failure.IsTransient && call.MayRetry ? failure : throw call.Fail(new(failure.Code, failure.Text));
             }
 
             servers.Start();
@@ -110,7 +111,10 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
     {
         // A caller can back off from an overload only if it is told. A write in doubt needs its outcome more.
-        if (!AttemptFailure.MayPass(error) && !(call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
+        if (
+            !call.MayRetry
+            || !(AttemptFailure.MayPass(error) || (call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
+        )
         {
             throw call.Fail(error);
         }

@@ -35,6 +35,11 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
     /// <summary>Why the newest attempt failed.</summary>
     public LoomException? Cause { get; set; }
 
+    /// <summary>After this time a failure ends the call, although an attempt that is under way may go on.</summary>
+    public TimeSpan RetryFor { get; init; } = TimeSpan.MaxValue;
+
+    public bool MayRetry => Stopwatch.GetElapsedTime(began) < RetryFor;
+
     public TimeSpan Left => timeout - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     private bool IsWrite => kind is CallKind.SessionWrite or CallKind.PlainWrite;

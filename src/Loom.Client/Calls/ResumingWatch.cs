@@ -4,47 +4,55 @@ using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
 using Loom.Store;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Client.Calls;
 
 /// <summary>
 /// One watch over any number of servers. Each message says through which revision the watch is complete, and the next
-/// stream begins right behind it. So no event is missed or repeated. Without a server it waits, as a replica does.
+/// stream goes on from there. So no event is missed or repeated. Without a server it waits, as a replica does.
 /// </summary>
-/// <param name="runner">The client's.</param>
+/// <param name="core">The client.</param>
 /// <param name="caller">Who watches.</param>
-/// <param name="seen">The client's.</param>
-/// <param name="query">With a first revision.</param>
-internal sealed class ResumingWatch(CallRunner runner, Credentials caller, SeenRevision seen, WatchQuery query)
+/// <param name="request">With a first revision.</param>
+internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.WatchCreateRequest request)
 {
     private const int MaxLogins = 3;
 
+    private readonly CallRunner runner = core.Runner;
+    private long next = request.StartRevision;
+
+    /// <summary>It refuses the compacted revision as its first, and a stream ends when its server has no leader.</summary>
+    public bool IsStrict { get; init; }
+
     public async IAsyncEnumerable<WatchBatch> ReadAsync([EnumeratorCancellation] CancellationToken token)
     {
-        long next = query.From.Number;
+        await foreach (WatchStep step in FollowAsync(token).ConfigureAwait(false))
+        {
+            if (step.News is { Bookmark: false } news)
+            {
+                yield return ClientTranslation.Batch(news);
+            }
+        }
+    }
+
+    /// <summary>It never ends without an exception. The first message of each stream is a bookmark.</summary>
+    public async IAsyncEnumerable<WatchStep> FollowAsync([EnumeratorCancellation] CancellationToken token)
+    {
         for (int failures = 0, logins = 0; ; failures++)
         {
             (ServerConnection server, Metadata headers) = await ConnectAsync(token).ConfigureAwait(false);
-            using Stream stream = new(server, headers, query with { From = new Revision(next) }, token);
+            using Stream stream = new(
+                server,
+                IsStrict ? [.. headers, new("hasleader", "true")] : headers,
+                NextRequest(),
+                token
+            );
             while (await stream.NextAsync().ConfigureAwait(false) is { } news)
             {
-                if (news.Compacted is { } end)
-                {
-                    throw new WatchCompactedException(
-                        (LoomErrorCode)end.Code,
-                        end.Message,
-                        new Revision(news.Revision)
-                    );
-                }
-
-                // A server that is behind may report progress that the reader has had already.
-                bool isNew = news.Revision >= next - 1;
-                (failures, logins, next) = (0, 0, Math.Max(next, news.Revision + 1));
-                seen.Raise(Math.Min(news.Revision, news.CurrentRevision));
-                if (isNew && !news.Bookmark)
-                {
-                    yield return ClientTranslation.Batch(news);
-                }
+                (failures, logins) = (0, 0);
+                Take(news);
+                yield return new WatchStep(server, next, news);
             }
 
             token.ThrowIfCancellationRequested();
@@ -52,7 +60,38 @@ internal sealed class ResumingWatch(CallRunner runner, Credentials caller, SeenR
             {
                 await RecoverAsync(server, stream.Error, failures, token).ConfigureAwait(false);
             }
+
+            yield return new WatchStep(server, next, null, stream.Error);
         }
+    }
+
+    /// <summary>
+    /// It begins one revision early. A server takes a watch from the compacted revision itself, although the deletes of
+    /// that revision may be gone.
+    /// </summary>
+    private Wire.WatchCreateRequest NextRequest() =>
+        new(request) { StartRevision = next > 1 && (IsStrict || next > request.StartRevision) ? next - 1 : next };
+
+    /// <summary>Removes the events that the reader has had. A message with nothing new becomes a bookmark.</summary>
+    private void Take(WatchNews news)
+    {
+        if (news.Compacted is { } end)
+        {
+            throw new WatchCompactedException((LoomErrorCode)end.Code, end.Message, new Revision(news.Revision));
+        }
+
+        if (news.Events is [{ } first, ..] && first.Kv.ModRevision < next)
+        {
+            Wire.Event[] fresh = [.. news.Events.Where(change => change.Kv.ModRevision >= next)];
+            news.Events.Clear();
+            news.Events.Add(fresh);
+            news.Bookmark = fresh.Length == 0;
+        }
+
+        // A server that is behind may report progress that the reader has had already.
+        news.Bookmark |= news.Revision < next - 1;
+        next = Math.Max(next, news.Revision + 1);
+        core.Seen.Raise(Math.Min(news.Revision, news.CurrentRevision));
     }
 
     private async ValueTask<(ServerConnection, Metadata)> ConnectAsync(CancellationToken token)
@@ -92,8 +131,12 @@ internal sealed class ResumingWatch(CallRunner runner, Credentials caller, SeenR
     }
 
     /// <summary>The watch at one server. It ends when the client leaves that server.</summary>
-    private sealed class Stream(ServerConnection server, Metadata headers, WatchQuery query, CancellationToken token)
-        : IDisposable
+    private sealed class Stream(
+        ServerConnection server,
+        Metadata headers,
+        Wire.WatchCreateRequest request,
+        CancellationToken token
+    ) : IDisposable
     {
         private readonly CancellationTokenSource ending = CancellationTokenSource.CreateLinkedTokenSource(
             token,
@@ -114,7 +157,7 @@ internal sealed class ResumingWatch(CallRunner runner, Credentials caller, SeenR
             try
             {
                 using ServerConnection.Waiter waiter = server.Wait();
-                call ??= server.Data.Watch(ClientTranslation.Request(query), headers, cancellationToken: ending.Token);
+                call ??= server.Data.Watch(request, headers, cancellationToken: ending.Token);
                 return await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false)
                     ? call.ResponseStream.Current
                     : null;

@@ -34,7 +34,11 @@ internal sealed class ServerList(ClientSettings settings)
     public Uri[] InOrder(Uri? leaving)
     {
         Uri[] all = [.. settings.Endpoints.Union(settings.FollowMembers ? datacenters.Keys : [])];
-        Random.Shared.Shuffle(all);
+        if (!settings.KeepsOrder)
+        {
+            Random.Shared.Shuffle(all);
+        }
+
         return [.. all.OrderBy(url => (url == leaving, IsAway(url), !settings.Endpoints.Contains(url)))];
     }
 

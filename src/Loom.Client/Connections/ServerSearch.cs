@@ -18,10 +18,13 @@ namespace Loom.Client.Connections;
 /// <param name="datacenter">Only a ready server in this datacenter counts. Null: any server does.</param>
 internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEndPoint? last, string? datacenter)
 {
-    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan GreetingTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentQueue<(LoomErrorCode Code, string Text)> failures = new();
+
+    // A first greeting is slow in a process that has just started. That must not undo the order of the endpoints.
+    private readonly TimeSpan headStart =
+        settings.KeepsOrder && cluster == 0 ? GreetingTimeout : TimeSpan.FromMilliseconds(200);
 
     /// <summary>
     /// Why no server was found. NoQuorum: that may pass. Another code: each address has responded, and waiting will not help.
@@ -36,7 +39,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEnd
     public Task<ServerConnection?> RunAsync(IReadOnlyList<Uri> urls, CancellationToken token) =>
         RaceAsync(urls, ResolveAsync, token);
 
-    private static async Task<ServerConnection?> RaceAsync<T>(
+    private async Task<ServerConnection?> RaceAsync<T>(
         IReadOnlyList<T> candidates,
         Func<T, CancellationToken, Task<ServerConnection?>> greet,
         CancellationToken token
@@ -58,7 +61,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEnd
             }
 
             Task any = running.Count > 0 ? Task.WhenAny(running) : Task.CompletedTask;
-            await any.WaitAsync(next < candidates.Count ? HeadStart : Timeout.InfiniteTimeSpan, CancellationToken.None)
+            await any.WaitAsync(next < candidates.Count ? headStart : Timeout.InfiniteTimeSpan, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (Task<ServerConnection?> done in running.FindAll(static one => one.IsCompleted))
             {

@@ -1,6 +1,4 @@
 using System.Net.Security;
-using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using Loom.Raft;
 using Loom.Raft.Tls;
 using Microsoft.Extensions.Logging;
@@ -22,6 +20,12 @@ internal sealed class ClientSettings(LoomClientOptions options)
     public TimeSpan RequestTimeout { get; } = options.RequestTimeout;
 
     public ILogger Log { get; } = options.LoggerFactory?.CreateLogger("Loom.Client") ?? NullLogger.Instance;
+
+    /// <summary>The endpoints are tried in their order, as the user of a command expects. False: clients spread over them.</summary>
+    public bool KeepsOrder { get; init; }
+
+    /// <summary>In place of the options of TLS. Null: their files are read for each server.</summary>
+    public ClientHandshakes? Handshakes { get; init; }
 
     /// <summary>Null: the text is no address of a server.</summary>
     public static Uri? UrlOf(string? text, bool hasTls) =>
@@ -68,7 +72,7 @@ internal sealed class ClientSettings(LoomClientOptions options)
         );
         try
         {
-            _ = options.Tls is null ? null : Handshake(options.Tls.Copy(), "");
+            _ = options.Tls is null ? null : new ClientHandshakes(options.Tls.Copy()).With("");
         }
         catch (TlsFileException exception)
         {
@@ -83,34 +87,5 @@ internal sealed class ClientSettings(LoomClientOptions options)
     /// <summary>Reads the files, so a renewed certificate counts from the next server on.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public SslClientAuthenticationOptions HandshakeWith(Uri url) =>
-        url.Scheme == "https" ? Handshake(tls, url.IdnHost) : new();
-
-    private static SslClientAuthenticationOptions Handshake(TlsOptions tls, string host)
-    {
-        if (string.IsNullOrEmpty(tls.CertificateFile) != string.IsNullOrEmpty(tls.KeyFile))
-        {
-            throw new TlsFileException("it has only one of CertificateFile and KeyFile", "set both, or none");
-        }
-
-        X509Certificate2Collection? authorities = tls.TrustedCaFile is { } file
-            ? TlsMaterial.Roots(file, TlsFiles.Text(file))
-            : null;
-        return new SslClientAuthenticationOptions
-        {
-            ClientCertificateContext = string.IsNullOrEmpty(tls.CertificateFile)
-                ? null
-                : TlsMaterial.Of(tls, TlsFiles.Text(tls.CertificateFile), TlsFiles.Text(tls.KeyFile), null).Certificate,
-            EnabledSslProtocols = tls.Protocols,
-            CipherSuitesPolicy = TlsFiles.SuitesOf(tls),
-            CertificateChainPolicy = TlsFiles.ChainPolicy(authorities),
-            RemoteCertificateValidationCallback = (_, shown, _, errors) =>
-            {
-                // The exception carries the reason, which a plain refusal would lose.
-                TlsCheck check = new();
-                return check.Dialled(tls, authorities, host, shown as X509Certificate2, errors)
-                    ? true
-                    : throw new AuthenticationException(check.Refusal);
-            },
-        };
-    }
+        url.Scheme == "https" ? (Handshakes ?? new ClientHandshakes(tls)).With(url.IdnHost) : new();
 }

@@ -1,6 +1,3 @@
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Cli.Following;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -41,36 +38,6 @@ internal sealed class WatchCommandTests : WithNode
         Assert.That((run.Code, run.Output), Is.EqualTo((1, "")));
         Assert.That(run.Error, Does.StartWith("error LOOM1012: ").And.EndWith("then watch with --rev 4\n"));
         Assert.That((await LoomAsync("watch a --rev 4 --count 1")).Output, Is.EqualTo("4\tPUT\ta\t2\n"));
-    }
-
-    [Test]
-    public void A_new_stream_repeats_nothing_of_a_revision_that_came_in_part()
-    {
-        FeedPosition position = new(0);
-        position.Begin(4);
-        string Take(bool fragment, params string[] events)
-        {
-            WatchResponse response = new()
-            {
-                Fragment = fragment,
-                Header = new ResponseHeader { Revision = 9 },
-            };
-            response.Events.Add(
-                events.Select(e => new Event
-                {
-                    Kv = new KeyValue { Key = ByteString.CopyFromUtf8(e), ModRevision = e[0] - '0' },
-                })
-            );
-            return string.Join(' ', position.Take(response).Select(e => e.Kv.Key.ToStringUtf8()));
-        }
-
-        Assert.That(Take(true, "5a", "6a", "6b"), Is.EqualTo("5a 6a 6b"));
-        position.Begin(9);
-        Assert.That(Take(true, "5a", "6a"), Is.Empty);
-        position.Begin(9);
-        Assert.That(Take(false, "5a"), Is.Empty);
-        Assert.That(Take(false, "6a", "6b", "6c", "7a"), Is.EqualTo("6c 7a"));
-        Assert.That((position.Next, Take(false), position.Next), Is.EqualTo((8, "", 10)));
     }
 
     [Test]

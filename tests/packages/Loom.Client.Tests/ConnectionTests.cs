@@ -1,3 +1,4 @@
+using Loom.Client.Calls;
 using Loom.Client.Tests.Support;
 using Loom.Raft;
 using Loom.Store;
@@ -22,11 +23,11 @@ internal sealed class ConnectionTests
 
         // As if another server, which is ahead of this one, had shown the next revision.
         client.Calls.Core.Seen.Raise(written.Number + 1);
-        ValueTask<KeyValue?> read = client.GetAsync(key, ReadConsistency.Local);
+        ValueTask<RangeResult> read = client.RangeAsync(KeyRange.Single(key), ReadConsistency.Local);
         await client.Auth.RequireUserAsync();
         await SharedCluster.Follower.Store.PutAsync(key, Bytes("new"));
 
-        Assert.That(Text((await read)!.Value), Is.EqualTo("new"));
+        Assert.That((await read).Revision, Is.GreaterThan(written));
     }
 
     [Test]
@@ -50,6 +51,52 @@ internal sealed class ConnectionTests
         await home.Store.PutAsync(key, Bytes("2"));
 
         Assert.That((await events).Select(one => Text(one.Pair.Value)), Is.EqualTo(["1", "2"]));
+    }
+
+    [Test]
+    public async Task A_watch_that_breaks_repeats_no_event_and_loses_no_delete_to_a_compaction()
+    {
+        byte[] key = NewKey();
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        Revision first = await client.PutAsync(key, Bytes("1"));
+        AspNetCore.Etcd.Protos.WatchCreateRequest request = new()
+        {
+            Key = Google.Protobuf.ByteString.CopyFrom(key),
+            StartRevision = first.Number,
+        };
+        ResumingWatch watch = new(client.Calls.Core, client.Calls.Credentials, request);
+        await using IAsyncEnumerator<WatchStep> steps = watch.FollowAsync(CancellationToken.None).GetAsyncEnumerator();
+        Assert.That(await NextEventsAsync(), Is.EqualTo(["1"]));
+
+        await BreakAsync();
+        await server.Store.PutAsync(key, Bytes("2"));
+        Assert.That(await NextEventsAsync(), Is.EqualTo(["2"]));
+
+        await BreakAsync();
+        await server.Store.Maintenance.CompactAsync(
+            (await server.Store.DeleteAsync(KeyRange.Single(key))).Revision,
+            physical: true
+        );
+        await Assert.ThatAsync(NextEventsAsync, Throws.InstanceOf<WatchCompactedException>());
+
+        // The next stream begins only when the test reads on.
+        async Task BreakAsync()
+        {
+            steps.Current.Server.MarkSlow();
+            await UntilAsync(step => step.News is null);
+        }
+
+        async Task<string[]> NextEventsAsync()
+        {
+            await UntilAsync(step => step.News is { Events.Count: > 0 });
+            return [.. steps.Current.News!.Events.Select(change => change.Kv.Value.ToStringUtf8())];
+        }
+
+        Task UntilAsync(Func<WatchStep, bool> isGood) =>
+            Wait.UntilAsync(async () =>
+                await steps.MoveNextAsync().AsTask().WaitAsync(Wait.Timeout) && isGood(steps.Current)
+            );
     }
 
     [Test]

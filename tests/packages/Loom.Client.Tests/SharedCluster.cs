@@ -23,6 +23,7 @@ internal sealed class SharedCluster
             peers.Select((_, i) => new TestServer($"Loom:Name=m{i}", $"Loom:InitialCluster={members}").StartAsync())
         );
         Observer = await new TestServer($"Loom:Seeds={peers[0]}", "Loom:Datacenter=edge").StartAsync();
+        await Wait.UntilAsync(() => Observer.Store.Cluster.Members.All(member => member.ClientUrls.Count > 0));
     }
 
     [OneTimeTearDown]

@@ -20,6 +20,10 @@ internal sealed class Login(string user, string password)
     private string? shared;
     private bool isAsked = true;
 
+    public string User => user;
+
+    public string Password => password;
+
     /// <summary>"NAME:PASSWORD", or a name and the password apart, or a name whose password is asked for.</summary>
     public static Login? Of(string user, string password, Func<string, string?> ask)
     {

@@ -8,9 +8,10 @@ using Loom.Server.Errors;
 namespace Loom.Server.Cli.Client;
 
 /// <summary>
-/// Calls of the command line: each goes to the first endpoint that can be connected to. An endpoint that took the
+/// Calls of a command that asks once, and reports what that node says: also a node without a cluster or a quorum, an
+/// older one, or etcd. Commands that run for long use <see cref="ClusterClient"/>. Each call goes to the first endpoint that can be connected to. An endpoint that took the
 /// request is never left for another one, because a write might then happen twice. A member that stops, and says that it
-/// applied nothing, did not take it. A frozen member takes connections, so each endpoint but the last must first response a
+/// applied nothing, did not take it. A frozen member takes connections, so each endpoint but the last must first respond to a
 /// call that changes nothing.
 /// </summary>
 internal sealed class NodeClient : IDisposable
@@ -45,6 +46,9 @@ internal sealed class NodeClient : IDisposable
 
     public ClientTls Tls { get; }
 
+    /// <summary>Null: no user is given.</summary>
+    public Login? Login => login;
+
     /// <summary>How long one call may take.</summary>
     public TimeSpan Timeout => timeout;
 
@@ -65,7 +69,7 @@ internal sealed class NodeClient : IDisposable
         foreach (string part in parts)
         {
             if (
-                !Uri.TryCreate(Address(part, ClientTls.Default), UriKind.Absolute, out Uri? uri)
+                !Uri.TryCreate(Address(part, hasTlsOptions: false), UriKind.Absolute, out Uri? uri)
                 || uri.Scheme is not ("http" or "https")
                 || uri.AbsolutePath != "/"
             )
@@ -96,6 +100,20 @@ internal sealed class NodeClient : IDisposable
 
     /// <summary>A client of the same user for other endpoints.</summary>
     public NodeClient At(IReadOnlyList<string> endpoints) => new(endpoints, Tls, login, timeout, cancellationToken);
+
+    /// <summary>The first endpoint that responds. It needs no login.</summary>
+    /// <exception cref="CommandException">There is none.</exception>
+    public async Task<string> FindEndpointAsync(CancellationToken stop)
+    {
+        if (LastEndpoint is { } known)
+        {
+            return known;
+        }
+
+        using NodeClient anonymous = new(Endpoints, Tls, null, timeout, stop);
+        await anonymous.ReadAsync((invoker, call) => new Cluster.ClusterClient(invoker).MemberListAsync(new(), call));
+        return anonymous.LastEndpoint!;
+    }
 
     public Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call) =>
         CallAsync(call, write: false);
@@ -179,8 +197,7 @@ internal sealed class NodeClient : IDisposable
     /// <param name="endpoint">Where it connects.</param>
     /// <param name="tls">With which certificates.</param>
     /// <param name="timeout">Of a call. Connecting ends a little earlier, so that the caller learns that nothing was sent.</param>
-    /// <param name="pings">For calls without a deadline: a member that stays silent for about 20 s ends them.</param>
-    public static GrpcChannel Open(string endpoint, ClientTls tls, TimeSpan timeout, bool pings = false)
+    public static GrpcChannel Open(string endpoint, ClientTls tls, TimeSpan timeout)
     {
         Uri address = new(Address(endpoint, tls));
         return GrpcChannel.ForAddress(
@@ -198,11 +215,8 @@ internal sealed class NodeClient : IDisposable
                     ConnectTimeout = TimeSpan.FromMilliseconds(
                         Math.Clamp(timeout.TotalMilliseconds * 0.9, 1, int.MaxValue)
                     ),
-                    KeepAlivePingDelay = pings ? TimeSpan.FromSeconds(10) : System.Threading.Timeout.InfiniteTimeSpan,
-                    KeepAlivePingTimeout = TimeSpan.FromSeconds(10),
-                    KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
                     EnableMultipleHttp2Connections = true,
-                    SslOptions = tls.Options(address.Host.Trim('[', ']')),
+                    SslOptions = tls.Handshakes.With(address.Host.Trim('[', ']')),
                 },
                 DisposeHttpClient = true,
             }

@@ -56,6 +56,14 @@ internal static class RpcFailure
         exception.Trailers.GetValue(EtcdError.CodeTrailer) == "LOOM1010"
         && (!write || exception.Trailers.GetValue(EtcdError.OutcomeTrailer) == "not-applied");
 
+    public static CommandException NoneReached(IReadOnlyList<string> endpoints) =>
+        CommandException.Unreachable(
+            endpoints is [var only]
+                ? $"{only} cannot be reached"
+                : $"none of {string.Join(", ", endpoints)} can be reached",
+            "start a node with: loom serve, or name another with --endpoints host:port (or LOOM_ENDPOINTS)"
+        );
+
     public static CommandException Translate(RpcException exception, bool write, string endpoint)
     {
         string? code = exception.Trailers.GetValue(EtcdError.CodeTrailer);
@@ -102,10 +110,7 @@ internal static class RpcFailure
 
         if (NeverConnected(exception))
         {
-            return CommandException.Unreachable(
-                $"{endpoint} cannot be reached",
-                "start a node with: loom serve, or name another with --endpoints host:port (or LOOM_ENDPOINTS)"
-            );
+            return NoneReached([endpoint]);
         }
 
         if (write && (outcome == "unknown" || (outcome is null && IsAmbiguous(exception))))

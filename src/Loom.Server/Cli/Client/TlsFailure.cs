@@ -1,5 +1,6 @@
 using System.Security.Authentication;
 using Grpc.Core;
+using Loom.Client.Options;
 
 namespace Loom.Server.Cli.Client;
 

@@ -1,154 +1,150 @@
-using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Calls;
+using Loom.Client.Protos;
+using Loom.Raft.Platform;
+using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
-using Stream = Grpc.Core.AsyncDuplexStreamingCall<
-    Loom.AspNetCore.Etcd.Protos.WatchRequest,
-    Loom.AspNetCore.Etcd.Protos.WatchResponse
->;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Following;
 
-/// <summary>
-/// One watch that outlives its members: each event once, in order. It holds one response at a time. While its reader
-/// is busy, later events wait in the member's history.
-/// </summary>
-internal sealed class EventFeed(Failover members, WatchCreateRequest request) : IDisposable
+/// <summary>A watch of Loom.Client for a command: it tells the user of each stream, and gives up after a time without one.</summary>
+internal sealed class EventFeed(ClusterClient members, WatchCreateRequest request) : IAsyncDisposable
 {
-    // Reports of progress move the position of a quiet range. Without them, any compaction would end it at a failover.
-    private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
-    private readonly FeedPosition position = new(request.StartRevision);
-    private Stream? stream;
-    private ulong? cluster;
+    private readonly CancellationTokenSource ended = new();
+    private IAsyncEnumerator<WatchStep>? steps;
+    private Task<bool>? more;
+    private bool isOpen;
+    private bool wasOpen;
+    private long lostAt;
+    private LoomException? failure;
 
     /// <summary>How long it looks for another member.</summary>
-    public TimeSpan RetryFor { get; init; } = Failover.DefaultRetryFor;
+    public TimeSpan RetryFor { get; init; } = ClusterClient.DefaultRetryFor;
 
     /// <summary>Hears of each stream that begins or breaks.</summary>
     public Action<string> Note { get; init; } = static _ => { };
 
-    /// <summary>Every event before this revision has been returned; 0: no stream has begun.</summary>
-    public long Next => position.Next;
+    /// <summary>Every event before this revision has been returned; 0: it is not known yet.</summary>
+    public long Next { get; private set; } = request.StartRevision;
 
-    /// <summary>The next events. None: only <see cref="Next"/> may have moved.</summary>
+    /// <summary>The next events. None, at least once a second: only <see cref="Next"/> may have moved.</summary>
     /// <exception cref="HistoryGoneException">Events were compacted before they were read.</exception>
     /// <exception cref="CommandException">The watch is refused, or no member was found in time.</exception>
     public async Task<IReadOnlyList<Event>> ReadAsync(CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            stream ??= await members.RunAsync(OpenAsync, members.Timeout, RetryFor, cancellationToken);
-            try
-            {
-                return position.Take(await ReceiveAsync(stream, cancellationToken));
-            }
-            catch (RpcException exception)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-                Dispose();
-                string left = members.Endpoint;
-                _ = members.Leave(exception);
-                Note($"note: the watch at {left} has ended; looking for a member to continue it");
-                await Task.Delay(Pause, cancellationToken);
-            }
-        }
-    }
-
-    public void Dispose()
-    {
-        stream?.Dispose();
-        stream = null;
-    }
-
-    private async Task<Stream> OpenAsync(CallInvoker invoker, CallOptions options)
-    {
-        // Without "hasleader", a member that is cut off would keep the stream and stay silent.
-        Stream opened = new Watch.WatchClient(invoker).Watch(
-            new Metadata { { "hasleader", "true" } },
-            cancellationToken: options.CancellationToken
-        );
         try
         {
-            WatchResponse created = await CreateAsync(opened).WaitAsync(members.Timeout, options.CancellationToken);
-            if ((cluster ??= created.Header.ClusterId) != created.Header.ClusterId)
-            {
-                throw CommandException.Failure(
-                    $"{members.Endpoint} belongs to another cluster than the member at which the watch began",
-                    "name only members of one cluster; after a restore, read the keys again and start a new watch"
-                );
-            }
-
-            position.Begin(created.Header.Revision);
-            Note($"note: watching from revision {Next} at {members.Endpoint}");
-            await AskForProgressAsync(opened);
-            return opened;
+            steps ??= await BeginAsync(cancellationToken);
+            more ??= steps.MoveNextAsync().AsTask();
+            await more.WaitAsync(LongestWait, cancellationToken);
+            more = null;
+            return Take(steps.Current);
         }
         catch (TimeoutException)
         {
-            opened.Dispose();
-            throw new RpcException(new Status(StatusCode.DeadlineExceeded, ""));
+            ThrowIfLost();
+            return [];
         }
-        catch
+        catch (WatchCompactedException gone)
         {
-            opened.Dispose();
-            throw;
+            throw new HistoryGoneException(Next, gone.CompactRevision.Number);
         }
-    }
-
-    private async Task<WatchResponse> CreateAsync(Stream opened)
-    {
-        WatchCreateRequest create = new(request) { StartRevision = position.Start, Fragment = true };
-        await Failover.SendAsync(opened.RequestStream, new() { CreateRequest = create });
-        return Check(opened, await opened.ResponseStream.MoveNext());
-    }
-
-    private async Task<WatchResponse> ReceiveAsync(Stream open, CancellationToken cancellationToken)
-    {
-        Task<bool> more = open.ResponseStream.MoveNext(cancellationToken);
-        while (true)
+        catch (LoomException error)
         {
-            try
-            {
-                return Check(open, await more.WaitAsync(ProgressPeriod, cancellationToken));
-            }
-            catch (TimeoutException)
-            {
-                await AskForProgressAsync(open);
-            }
+            throw AsRefusal(members.Translate(error));
+        }
+        catch (CommandException error)
+        {
+            throw AsRefusal(error);
         }
     }
 
-    private static Task AskForProgressAsync(Stream open) =>
-        Failover.SendAsync(open.RequestStream, new() { ProgressRequest = new WatchProgressRequest() });
-
-    /// <summary>The response that was read, unless it ends the watch.</summary>
-    private WatchResponse Check(Stream open, bool hasMore)
+    public async ValueTask DisposeAsync()
     {
-        WatchResponse response = hasMore
-            ? open.ResponseStream.Current
-            : throw new RpcException(new Status(StatusCode.Unavailable, "the member has closed the watch"));
-        if (!response.Canceled)
-        {
-            return response;
-        }
+        await ended.CancelAsync();
+        await (more ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (steps?.DisposeAsync() ?? ValueTask.CompletedTask);
+        ended.Dispose();
+    }
 
-        string reason = EtcdError.TextOfDenial(response.CancelReason);
-        string? code = reason switch
+    private static CommandException AsRefusal(CommandException error) =>
+        error.Code switch
         {
-            EtcdError.PermissionDenied => "LOOM1066",
-            EtcdError.UserEmpty => "LOOM1050",
-            _ => null,
+            "LOOM1066" => Refused(EtcdError.PermissionDenied, error.Code),
+            "LOOM1050" => Refused(EtcdError.UserEmpty, error.Code),
+            _ => error,
         };
-        throw response.CompactRevision > 0 ? new HistoryGoneException(Next, response.CompactRevision)
-        : reason == EtcdError.InvalidToken
-            ? new RpcException(new Status(StatusCode.Unauthenticated, response.CancelReason))
-        : new CommandException(
-            ExitCode.Failure,
-            $"the watch is refused: {reason}",
-            code is null ? null : ErrorText.Hint(code),
-            code
-        );
+
+    private static CommandException Refused(string reason, string? code) =>
+        new(ExitCode.Failure, $"the watch is refused: {reason}", code is null ? null : ErrorText.Hint(code), code);
+
+    private async Task<IAsyncEnumerator<WatchStep>> BeginAsync(CancellationToken cancellationToken)
+    {
+        if (WatchTranslation.IsEmpty(request))
+        {
+            throw Refused(EtcdError.EmptyWatchRange, null);
+        }
+
+        if (Next == 0)
+        {
+            ReadResponse now = await members.CallAsync(
+                new ReadRequest { Freshness = Freshness.Local },
+                static (server, read, options) => server.Data.ReadAsync(read, options),
+                members.Timeout,
+                cancellationToken
+            );
+            Next = now.Revision + 1;
+        }
+
+        ResumingWatch watch = await members.WatchAsync(new(request) { StartRevision = Next }, cancellationToken);
+        lostAt = MonotonicClock.Nanoseconds;
+        return watch.FollowAsync(ended.Token).GetAsyncEnumerator(CancellationToken.None);
+    }
+
+    private Event[] Take(WatchStep step)
+    {
+        string endpoint = members.Use(step.Server);
+        if (step.News is { } news)
+        {
+            if (!isOpen)
+            {
+                Note($"note: watching from revision {Next} at {endpoint}");
+            }
+
+            (isOpen, wasOpen, failure, Next) = (true, true, null, step.Next);
+            return [.. news.Events];
+        }
+
+        if (isOpen)
+        {
+            Note($"note: the watch at {endpoint} has ended; looking for a member to continue it");
+            (isOpen, lostAt) = (false, MonotonicClock.Nanoseconds);
+        }
+        else
+        {
+            failure = step.Error;
+            ThrowIfLost();
+        }
+
+        return [];
+    }
+
+    /// <summary>A first attempt at the next member gets the time of a call, however short the time to look for one is.</summary>
+    private void ThrowIfLost()
+    {
+        TimeSpan lostFor = ClusterClient.Since(lostAt);
+        LoomException? why = members.NoServer ?? failure;
+        if (
+            !isOpen
+            && lostFor >= (wasOpen ? RetryFor : members.Timeout)
+            && (why is not null || lostFor >= members.Timeout)
+        )
+        {
+            throw members.Translate(why ?? new LoomException(LoomErrorCode.DeadlineExceeded, "No stream has begun."));
+        }
     }
 }

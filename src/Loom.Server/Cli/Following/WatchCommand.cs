@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Output;
 using Loom.Server.Cli.Processes;
@@ -47,10 +48,10 @@ internal sealed class WatchCommand
             StartRevision = OptionValues.Positive(parsed, revision) ?? 0,
             PrevKv = parsed.GetValue(previous),
         };
-        using Failover members = new(session.Client);
-        using EventFeed feed = new(members, request)
+        await using ClusterClient members = new(session.Client);
+        await using EventFeed feed = new(members, request)
         {
-            RetryFor = OptionValues.Duration(parsed, retryFor) ?? Failover.DefaultRetryFor,
+            RetryFor = OptionValues.Duration(parsed, retryFor) ?? ClusterClient.DefaultRetryFor,
             Note = session.Note,
         };
 
@@ -58,7 +59,7 @@ internal sealed class WatchCommand
         using Signals signals = new(session, isWanted: program is not null);
         try
         {
-            // Progress is reported every second, so a quiet watch also notices that its reader has gone.
+            // The feed returns every second, so a quiet watch also notices that its reader has gone.
             while (left > 0 && !session.Context.IsOutputClosed())
             {
                 foreach (Event change in await ReadAsync(feed, signals.Stop))

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
@@ -122,7 +122,7 @@ internal static class LeaseCommands
         Command command = new("keep-alive", "Renew a lease until interrupted; exit code 3 when it has ended") { once };
         return WithId(common, command, async (parsed, session, id) =>
         {
-            using Failover members = new(session.Client);
+            await using ClusterClient members = new(session.Client);
             LeaseKeeper keeper = new(members, id);
             await keeper.RenewAsync(members.Timeout, session.CancellationToken);
             Renewed();

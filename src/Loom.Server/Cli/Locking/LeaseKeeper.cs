@@ -1,7 +1,6 @@
-using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft.Platform;
-using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Locking;
@@ -10,7 +9,7 @@ namespace Loom.Server.Cli.Locking;
 /// Renews a lease five times in each time to live, at any member that responds. It counts from when the last confirmed
 /// renewal was <em>sent</em>. The cluster counts from a later moment, so this side never believes for longer (F2).
 /// </summary>
-internal sealed class LeaseKeeper(Failover members, long id)
+internal sealed class LeaseKeeper(ClusterClient members, long id)
 {
     private const int RenewalsPerLife = 5;
 
@@ -29,7 +28,7 @@ internal sealed class LeaseKeeper(Failover members, long id)
     /// <summary>The share of its time to live that has passed since the last confirmed renewal was sent.</summary>
     public double Used => Age / TimeToLive;
 
-    private TimeSpan Age => Failover.Since(Volatile.Read(ref confirmedAt));
+    private TimeSpan Age => ClusterClient.Since(Volatile.Read(ref confirmedAt));
 
     private TimeSpan Interval => Shorter(TimeToLive / RenewalsPerLife, LongestPause);
 
@@ -50,8 +49,19 @@ internal sealed class LeaseKeeper(Failover members, long id)
         // A member that hangs must leave time to ask the others.
         TimeSpan eachTry =
             seconds == 0 ? members.Timeout : Shorter(Interval > ShortestTry ? Interval : ShortestTry, members.Timeout);
-        (long sent, long granted) = await members.RunAsync(TryAsync, eachTry, timeout, cancellationToken);
-        Volatile.Write(ref seconds, granted > 0 ? granted : throw NotFound(id));
+        long sent = 0;
+        LeaseKeepAliveResponse renewed = await members.CallAsync(
+            new LeaseKeepAliveRequest { ID = id },
+            (server, request, options) =>
+            {
+                sent = MonotonicClock.Nanoseconds;
+                return server.Data.RenewAsync(request, options);
+            },
+            timeout,
+            cancellationToken,
+            eachTry
+        );
+        Volatile.Write(ref seconds, renewed.TTL > 0 ? renewed.TTL : throw NotFound(id));
         Volatile.Write(ref confirmedAt, sent);
     }
 
@@ -62,22 +72,10 @@ internal sealed class LeaseKeeper(Failover members, long id)
         {
             TimeSpan pause = Interval - Age;
             await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, cancellationToken);
-            await RenewAsync(TimeToLive + Failover.DefaultRetryFor, cancellationToken);
+            await RenewAsync(TimeToLive + ClusterClient.DefaultRetryFor, cancellationToken);
             renewed();
         }
     }
 
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
-
-    private async Task<(long Sent, long Seconds)> TryAsync(CallInvoker invoker, CallOptions options)
-    {
-        long sent = MonotonicClock.Nanoseconds;
-        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call = new Lease.LeaseClient(
-            invoker
-        ).LeaseKeepAlive(options);
-        await Failover.SendAsync(call.RequestStream, new LeaseKeepAliveRequest { ID = id });
-        return await call.ResponseStream.MoveNext()
-            ? (sent, call.ResponseStream.Current.TTL)
-            : throw new RpcException(new Status(StatusCode.Unavailable, "the member did not renew the lease"));
-    }
 }

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Keys;
 using Loom.Server.Errors;
@@ -13,9 +13,12 @@ namespace Loom.Server.Cli.Locking;
 /// step may be repeated at another member. The service v3lock would not allow that: a member takes the key back when
 /// the call breaks.
 /// </summary>
-internal sealed class LockClaim(Failover members, string name)
+internal sealed class LockClaim(ClusterClient members, string name)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
+
+    // Time to reach the next member. A longer wait would gain little, because the lease ends by itself.
+    private static readonly TimeSpan ReleaseFor = TimeSpan.FromSeconds(2);
 
     /// <summary>Drawn here, so that a grant whose response was lost can be repeated and revoked.</summary>
     public long LeaseId { get; } = (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8)) & long.MaxValue) | 1;
@@ -36,7 +39,8 @@ internal sealed class LockClaim(Failover members, string name)
         {
             LeaseGrantRequest request = new() { ID = LeaseId, TTL = seconds };
             await members.CallAsync(
-                (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call),
+                request,
+                static (server, grant, call) => new Lease.LeaseClient(server.Invoker).LeaseGrantAsync(grant, call),
                 members.Timeout,
                 cancellationToken
             );
@@ -106,7 +110,7 @@ internal sealed class LockClaim(Failover members, string name)
     /// <summary>Returns when a key is deleted after <see cref="SeenAt"/>, or when a compaction hides whether it was.</summary>
     public async Task WaitForDeleteAsync(ByteString key, CancellationToken cancellationToken)
     {
-        using EventFeed feed = new(members, new WatchCreateRequest { Key = key, StartRevision = SeenAt + 1 });
+        await using EventFeed feed = new(members, new WatchCreateRequest { Key = key, StartRevision = SeenAt + 1 });
         try
         {
             while ((await feed.ReadAsync(cancellationToken)).All(EventText.IsPut)) { }
@@ -138,14 +142,15 @@ internal sealed class LockClaim(Failover members, string name)
         }
     }
 
-    /// <summary>Ends the lease, and with it the claim. False: no member confirmed it in one round.</summary>
+    /// <summary>Ends the lease, and with it the claim. False: no member confirmed it.</summary>
     public async Task<bool> ReleaseAsync()
     {
         try
         {
             await members.CallAsync(
-                (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = LeaseId }, call),
-                TimeSpan.Zero,
+                new LeaseRevokeRequest { ID = LeaseId },
+                static (server, revoke, call) => new Lease.LeaseClient(server.Invoker).LeaseRevokeAsync(revoke, call),
+                ReleaseFor,
                 CancellationToken.None
             );
             return true;
@@ -167,8 +172,9 @@ internal sealed class LockClaim(Failover members, string name)
 
     private Task<TxnResponse> TransactAsync(TxnRequest request, CancellationToken cancellationToken) =>
         members.CallAsync(
-            (CallInvoker invoker, CallOptions call) => new KV.KVClient(invoker).TxnAsync(request, call),
-            Failover.DefaultRetryFor,
+            request,
+            static (server, txn, call) => new KV.KVClient(server.Invoker).TxnAsync(txn, call),
+            ClusterClient.DefaultRetryFor,
             cancellationToken
         );
 }

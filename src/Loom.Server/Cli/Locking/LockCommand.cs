@@ -46,7 +46,7 @@ internal static class LockCommand
             }
 
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
-            using LockRun run = new(session, own[0], program);
+            await using LockRun run = new(session, own[0], program);
             return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : timeout);
         });
     }

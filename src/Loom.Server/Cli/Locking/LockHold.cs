@@ -1,5 +1,5 @@
 using Loom.Raft.Platform;
-using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Processes;
 
 namespace Loom.Server.Cli.Locking;
@@ -52,7 +52,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
     {
         long began = MonotonicClock.Nanoseconds;
         bool HasTime() =>
-            !keyGone.IsCompleted && !keeping.IsCompleted && used() < KillAt && Failover.Since(began) < Grace;
+            !keyGone.IsCompleted && !keeping.IsCompleted && used() < KillAt && ClusterClient.Since(began) < Grace;
 
         if (HasTime())
         {
@@ -65,7 +65,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
         }
 
         // Again and again, because a process may start another one just before it is killed.
-        for (began = MonotonicClock.Nanoseconds; Failover.Since(began) < Grace; )
+        for (began = MonotonicClock.Nanoseconds; ClusterClient.Since(began) < Grace; )
         {
             family.Signal(Signals.Kill);
             if (!family.Lives)

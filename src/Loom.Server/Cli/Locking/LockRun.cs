@@ -1,21 +1,21 @@
 using System.Globalization;
 using Google.Protobuf;
 using Loom.Raft.Options;
-using Loom.Server.Cli.Following;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Locking;
 
 /// <summary>One run of <c>loom lock</c>: take a lease, wait in the queue, run the command, release.</summary>
-internal sealed class LockRun : IDisposable
+internal sealed class LockRun : IAsyncDisposable
 {
     private const string LeaseVariable = "LOOM_LOCK_LEASE";
 
     private readonly CommandSession session;
     private readonly string name;
     private readonly Executable? program;
-    private readonly Failover members;
+    private readonly ClusterClient members;
     private readonly LockClaim claim;
     private readonly Signals signals;
     private readonly CancellationTokenSource over = new();
@@ -28,7 +28,7 @@ internal sealed class LockRun : IDisposable
         this.session = session;
         this.name = name;
         this.program = program;
-        members = new Failover(session.Client);
+        members = new ClusterClient(session.Client);
         claim = new LockClaim(members, name);
         signals = new Signals(session);
     }
@@ -41,10 +41,9 @@ internal sealed class LockRun : IDisposable
         try
         {
             await claim.GrantAsync(seconds, signals.Stop);
-            using Failover renewing = members.Fork();
             try
             {
-                return await RunAsync(new LeaseKeeper(renewing, claim.LeaseId), timeout);
+                return await RunAsync(new LeaseKeeper(members, claim.LeaseId), timeout);
             }
             finally
             {
@@ -62,10 +61,10 @@ internal sealed class LockRun : IDisposable
         }
     }
 
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
         signals.Dispose();
-        members.Dispose();
+        await members.DisposeAsync();
         over.Dispose();
     }
 

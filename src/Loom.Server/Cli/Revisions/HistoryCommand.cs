@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Following;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
@@ -49,14 +50,14 @@ internal static class HistoryCommand
 
     private static async Task<Changes> ReadAsync(CommandSession session, ByteString key, long until, long most)
     {
-        using Failover members = new(session.Client);
+        await using ClusterClient members = new(session.Client);
         Changes changes = new(most, 0);
 
         // Each round begins at a later compaction. One that passes "until" ends the command with the error of its read.
         while (true)
         {
             WatchCreateRequest request = new() { Key = key, StartRevision = changes.Compacted + 1 };
-            using EventFeed feed = new(members, request) { RetryFor = members.Timeout };
+            await using EventFeed feed = new(members, request) { RetryFor = members.Timeout };
             try
             {
                 while (feed.Next <= until)

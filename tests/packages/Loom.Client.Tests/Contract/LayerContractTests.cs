@@ -30,7 +30,8 @@ internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
         Assert.That(await Store.GetAsync<Order>(Prefix + "order"), Is.EqualTo(new Order("ann", 5)));
         Assert.That(await Store.GetAsync<long>(Prefix + "visits"), Is.EqualTo(10));
         Assert.That((await Store.GetAsync(Key("order")))!.Lease, Is.Not.Zero);
-        Assert.That(await Store.NextIdAsync(Prefix + "ids"), Is.LessThan(await Store.NextIdAsync(Prefix + "ids")));
+        long first = await Store.NextIdAsync(Prefix + "ids");
+        Assert.That(await Store.NextIdAsync(Prefix + "ids"), Is.GreaterThan(first));
     }
 
     [Test]
