@@ -163,7 +163,8 @@ public interface ILoomAuth
     /// and the store does not check, such as <see cref="ILoomReplica.Status"/>.
     /// </summary>
     /// <returns>The user's name; null while authentication is not enabled, and for the embedding process.</returns>
-    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken.</exception>
+    /// <exception cref="LoomException">AuthenticationRequired, InvalidToken. StateAwaited: this replica has no data yet,
+    /// so it knows no users.</exception>
     ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken = default);
 
     /// <summary>

@@ -231,6 +231,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
     public async ValueTask<string?> RequireUserAsync(CancellationToken cancellationToken = default)
     {
         await access.WaitAsync(ReadConsistency.Local, cancellationToken).ConfigureAwait(false);
+        access.RequireState();
         access.RequireUser();
         return access.NameIn(access.Auth.State);
     }

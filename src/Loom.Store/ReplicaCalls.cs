@@ -19,9 +19,28 @@ internal static class ReplicaCalls
     /// <inheritdoc cref="LoomStore.For"/>
     public static ILoomStore For(this ILoomReplica store, Replica.ClientWrite write) => ((LoomStore)store).For(write);
 
-    /// <inheritdoc cref="Replica.StoreReplica.OpenSessionAsync"/>
-    public static ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlySpan<byte> secret) =>
-        ((LoomStore)store).Replica.OpenSessionAsync(secret);
+    /// <summary>Opens a session for a known user's client, and returns its id.</summary>
+    public static async ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlyMemory<byte> secret)
+    {
+        await store.Auth.RequireUserAsync(CancellationToken.None).ConfigureAwait(false);
+        return await ((LoomStore)store).Replica.ClientSessions.OpenAsync(secret).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// As <see cref="ILoomAuth.RequireUserAsync"/>, but a replica without a state admits each caller. Its status must
+    /// tell an operator what it waits for (S4).
+    /// </summary>
+    public static async ValueTask<string?> AdmitToStatusAsync(this ILoomReplica store, CancellationToken token)
+    {
+        try
+        {
+            return await store.Auth.RequireUserAsync(token).ConfigureAwait(false);
+        }
+        catch (LoomException unknown) when (unknown.Code == LoomErrorCode.StateAwaited)
+        {
+            return null;
+        }
+    }
 
     /// <summary>
     /// Waits until this replica has applied a revision. A caller that must wait is checked first, because waiting

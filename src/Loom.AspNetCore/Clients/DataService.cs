@@ -67,7 +67,7 @@ internal sealed class DataService(
     public override async Task<OpenSessionResponse> OpenSession(
         OpenSessionRequest request,
         ServerCallContext context
-    ) => new() { Session = await (await callers.RequireUserAsync(context)).OpenSessionAsync(request.Secret.Span) };
+    ) => new() { Session = await callers.For(context).OpenSessionAsync(request.Secret.Memory) };
 
     public override Task<WriteResponse> Write(WriteRequest request, ServerCallContext context) =>
         operations.WriteAsync(callers.For(context), request, context);

@@ -20,7 +20,7 @@ internal sealed class DashboardStream(DashboardFrames frames, DashboardSampler s
             context.RequestAborted,
             stopping
         );
-        string? user = await caller().Auth.RequireUserAsync(ending.Token);
+        string? user = await caller().AdmitToStatusAsync(ending.Token);
         string? limited = user is null || await DashboardCall.IsRootAsync(caller(), ending.Token) ? null : user;
         budget.Take(limited);
         try

@@ -122,7 +122,7 @@ internal sealed class LoomDashboard
         ILoomReplica caller = name == "login" ? anonymous : CallerOf(context);
         if (name != "login")
         {
-            await caller.Auth.RequireUserAsync(limit.Token);
+            await caller.AdmitToStatusAsync(limit.Token);
         }
 
         JsonBody sent = new(context.Request.BodyReader, requests.Of(context), Timeout);

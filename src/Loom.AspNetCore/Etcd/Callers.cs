@@ -28,7 +28,7 @@ internal sealed class Callers(ILoomReplica store, Logins? logins = null)
     public async ValueTask<ILoomReplica> RequireUserAsync(ServerCallContext context)
     {
         ILoomReplica caller = For(context);
-        await caller.Auth.RequireUserAsync(CancellationToken.None);
+        await caller.AdmitToStatusAsync(CancellationToken.None);
         return caller;
     }
 

@@ -117,13 +117,9 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
         if (largestWrite > source.Options.MaxProposalBytes)
         {
             // A write that no source takes would be sent again for ever, and would block its session.
-            SnapshotRefusal refusal = new(
-                RefusalReason.Failed,
-                0,
+            Refuse(
                 $"the observer accepts larger writes than this member. Set its MaxProposalBytes to {source.Options.MaxProposalBytes}"
             );
-            connection.Send(FrameKind.SnapshotRefusal, source.Encode(refusal, TransferCodec.Encode));
-            stage = Stage.Refused;
             return;
         }
 
@@ -134,15 +130,33 @@ internal sealed class FeedLink(FeedSource source, PolledConnection connection, P
     /// <summary>The first message is a heartbeat. It tells the observer that this source is current (O1).</summary>
     private void Begin(long after)
     {
-        if (stage == Stage.Confirming)
+        if (stage != Stage.Confirming)
         {
-            stage = Stage.Fed;
-            connection.Send(FrameKind.Feed, source.BatchAfter(NoCursor).Parts);
-            (cursor, snapshot) =
-                after > 0 && source.Tail.Continues(after)
-                    ? (after, null)
-                    : (NoCursor, new FeedSnapshot(source, connection, after));
+            return;
         }
+
+        // This member has now applied all that any source can have sent. An observer that only probes asks for nothing.
+        if (after > source.Tail.LastIndex && after != NoCursor)
+        {
+            Refuse(
+                $"the observer has entry {after}, and the cluster has only {source.Tail.LastIndex}: the members run on an old copy of their disks. Restart the observer"
+            );
+            return;
+        }
+
+        stage = Stage.Fed;
+        connection.Send(FrameKind.Feed, source.BatchAfter(NoCursor).Parts);
+        (cursor, snapshot) =
+            after > 0 && source.Tail.Continues(after)
+                ? (after, null)
+                : (NoCursor, new FeedSnapshot(source, connection, after));
+    }
+
+    private void Refuse(string reason)
+    {
+        SnapshotRefusal refusal = new(RefusalReason.Failed, 0, reason);
+        connection.Send(FrameKind.SnapshotRefusal, source.Encode(refusal, TransferCodec.Encode));
+        stage = Stage.Refused;
     }
 
     private void SendEntries()

@@ -214,12 +214,17 @@ internal sealed class CallerAccess
     /// <inheritdoc cref="RequireRootAsync"/>
     public void RequireRoot()
     {
+        RequireState();
+        Require(Auth.State, static (_, user) => user.IsRoot ? 0 : LoomErrorCode.PermissionDenied);
+    }
+
+    /// <summary>A replica without a state knows no users. That must not pass for a cluster that has none.</summary>
+    public void RequireState()
+    {
         if (identity is not null && Replica.Machine.IsAwaited)
         {
             throw Refusals.ToException(LoomErrorCode.StateAwaited);
         }
-
-        Require(Auth.State, static (_, user) => user.IsRoot ? 0 : LoomErrorCode.PermissionDenied);
     }
 
     /// <summary>Refuses who may not read a range, by these users and roles.</summary>

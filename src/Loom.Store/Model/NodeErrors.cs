@@ -107,6 +107,12 @@ internal static class NodeErrors
             $"{limit} reads are already waiting for a revision on this member. Try again after a moment, or ask another member."
         );
 
+    public static LoomException TooManyOpenings() =>
+        new(
+            LoomErrorCode.Overloaded,
+            "Too many clients are opening a session on this server. Nothing was applied. Try again after a moment, and keep one client for each process."
+        );
+
     public static LoomException TooManyHashes(int limit) =>
         new(
             LoomErrorCode.Overloaded,

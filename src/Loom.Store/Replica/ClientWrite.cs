@@ -31,11 +31,6 @@ internal sealed class ClientWrite
     /// <summary>The session has ended, or is not this client's. No attempt of it applies any more.</summary>
     public bool HasNoSession { get; private set; }
 
-    /// <summary>Opens a session that only a holder of the secret can use, and returns its id.</summary>
-    /// <exception cref="LoomException">As for a write. A session that is never used does no harm, so a repeat is safe.</exception>
-    public static ValueTask<long> OpenSessionAsync(IRaftNode node, ReadOnlySpan<byte> secret) =>
-        OpenAsync(node, ClientProposal.Opening(OwnerOf(secret)));
-
     /// <exception cref="RaftException">It says what is known of this attempt alone.</exception>
     public async ValueTask<ProposalResult> ProposeAsync(IRaftNode node, ReadOnlyMemory<byte> payload, bool isReserved)
     {
@@ -63,21 +58,8 @@ internal sealed class ClientWrite
         }
     }
 
-    private static async ValueTask<long> OpenAsync(IRaftNode node, ClientProposal opening)
-    {
-        try
-        {
-            // With the reserve: a client must be able to delete while the queues are full.
-            byte[] noMember = new byte[Envelope.OpenSessionPayloadBytes];
-            return (await node.ProposeAsync(noMember, isReserved: true, opening).ConfigureAwait(false)).Index;
-        }
-        catch (RaftException exception)
-        {
-            throw NodeErrors.Translate(exception, isWrite: false, CancellationToken.None);
-        }
-    }
-
-    private static SessionOwner OwnerOf(ReadOnlySpan<byte> secret)
+    /// <exception cref="LoomException">InvalidRequest: no client has such a secret.</exception>
+    public static SessionOwner OwnerOf(ReadOnlySpan<byte> secret)
     {
         if (secret.Length != SecretBytes)
         {

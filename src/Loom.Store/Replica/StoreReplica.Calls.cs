@@ -153,9 +153,6 @@ internal sealed partial class StoreReplica
         return BarrierAsync(lease: null, 0, cancellationToken);
     }
 
-    /// <inheritdoc cref="ClientWrite.OpenSessionAsync"/>
-    public ValueTask<long> OpenSessionAsync(ReadOnlySpan<byte> secret) => ClientWrite.OpenSessionAsync(node, secret);
-
     public async ValueTask TransferLeadershipAsync(MemberId target, CancellationToken cancellationToken)
     {
         try

@@ -58,6 +58,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         bounded = new BoundedReads(ConfirmAsync, time);
         Hashes = new HashQueue(Reads);
         Renewals = new LeaseRenewals(ProposeAsync);
+        ClientSessions = new ClientSessions(node, options.RequestTimeout);
         ILogger log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store");
         trimming = new IndexTrimming(machine, log);
         maintenance = new MaintenanceLoop(
@@ -110,6 +111,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public JobMetrics? JobMetrics => metrics?.Jobs;
 
     public HashQueue Hashes { get; }
+
+    public ClientSessions ClientSessions { get; }
 
     public AuditNotes Notes => maintenance.Notes;
 

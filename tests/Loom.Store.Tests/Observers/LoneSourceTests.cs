@@ -1,0 +1,92 @@
+using Loom.Raft;
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Observers.FedCluster;
+
+namespace Loom.Store.Tests.Observers;
+
+/// <summary>An observer of a cluster of one, before that member starts and after it has gone back in time.</summary>
+[Category(Tier.Slow)]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class LoneSourceTests : IDisposable
+{
+    private readonly string root = Directory.CreateTempSubdirectory("loom-lone-").FullName;
+    private readonly string url = $"http://127.0.0.1:{FreePorts.Take()}";
+
+    public void Dispose() => Directory.Delete(root, recursive: true);
+
+    [Test]
+    public async Task AnObserverServesNoLinearizableReadBesideAMemberThatRunsOnAnOldCopyOfItsDisk()
+    {
+        await (await OpenMemberAsync("disk")).DisposeAsync();
+        Copy("disk", "copy");
+        await using LoomStore observer = await OpenObserverAsync();
+        await using (await OpenMemberAsync("disk"))
+        {
+            for (int i = 0; i < 50; i++)
+            {
+                await RetryAsync(async () => await observer.PutAsync("key", "lost"));
+            }
+        }
+
+        await using LoomStore member = await OpenMemberAsync("copy");
+        await member.PutAsync("key", "acknowledged");
+
+        await Wait.UntilAsync(
+            () =>
+                observer.Status.Raft is { NoQuorum: true, Problem: { } problem }
+                && problem.Contains("old copy", StringComparison.Ordinal),
+            () => $"{observer.Status.Raft}"
+        );
+        LoomException? refusal = await Assert.CatchAsync<LoomException>(async () => await observer.GetAsync("key"));
+        Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.NoQuorum));
+    }
+
+    [Test]
+    public async Task AnObserverWithoutAStateTakesNoCallerForAKnownUser()
+    {
+        await using LoomStore observer = await OpenObserverAsync();
+
+        foreach (LoomIdentity caller in (LoomIdentity[])[LoomIdentity.Anonymous, LoomIdentity.OfToken("guess.1")])
+        {
+            LoomException? refusal = await Assert.CatchAsync<LoomException>(async () =>
+                await observer.As(caller).Auth.RequireUserAsync()
+            );
+            Assert.That(refusal!.Code, Is.EqualTo(LoomErrorCode.StateAwaited));
+        }
+
+        Assert.That(await observer.Auth.RequireUserAsync(), Is.Null);
+    }
+
+    private ValueTask<LoomStore> OpenMemberAsync(string directory) =>
+        LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                Name = "m",
+                DataDirectory = Path.Combine(root, directory),
+                InitialCluster = [new InitialMember("m", "dc", MemberRole.Voter, [url])],
+                RequestTimeout = TimeSpan.FromMinutes(1),
+            }
+        );
+
+    private ValueTask<LoomStore> OpenObserverAsync() =>
+        LoomStore.OpenAsync(
+            new LoomOptions
+            {
+                Seeds = [url],
+                DataDirectory = Path.Combine(root, "observer"),
+                RequestTimeout = TimeSpan.FromMinutes(1),
+            }
+        );
+
+    private void Copy(string from, string to)
+    {
+        (from, to) = (Path.Combine(root, from), Path.Combine(root, to));
+        foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+        {
+            string copy = Path.Combine(to, Path.GetRelativePath(from, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
+            File.Copy(file, copy);
+        }
+    }
+}
