@@ -527,7 +527,8 @@ internal sealed class LoomAuthTests
         await RefusedAsync(() => anybody.Maintenance.HashAsync(), LoomErrorCode.StateAwaited);
         await RefusedAsync(() => anybody.Maintenance.OpenBackupAsync(), LoomErrorCode.StateAwaited);
         await RefusedAsync(() => anybody.Auth.ListUsersAsync(), LoomErrorCode.StateAwaited);
-        await anybody.Auth.RequireUserAsync();
+        await RefusedAsync(() => anybody.Auth.RequireUserAsync(), LoomErrorCode.StateAwaited);
+        await anybody.AdmitToStatusAsync(CancellationToken.None);
         hasState = true;
         await anybody.Auth.RequireRootAsync();
         hasState = false;
