@@ -93,17 +93,7 @@ internal sealed class EtcdctlAuthTests
         await SetUpAsync();
         using FollowedProgram watch = new(
             "etcdctl",
-            [
-                "--endpoints",
-                node.Endpoint,
-                "--dial-timeout=60s",
-                "--user",
-                "ann:pa",
-                "watch",
-                "team/",
-                "--prefix",
-                "--rev=1",
-            ]
+            ["--endpoints", node.Endpoint, "--user", "ann:pa", "watch", "team/", "--prefix", "--rev=1"]
         );
         Assert.That(As("ann:pa", "put", "team/w", "x"), Is.EqualTo("OK\n"));
         const string Expected = "PUT\nteam/w\nx\n";
