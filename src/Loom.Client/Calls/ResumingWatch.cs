@@ -66,11 +66,10 @@ internal sealed class ResumingWatch(ClientCore core, Credentials caller, Wire.Wa
     }
 
     /// <summary>
-    /// It begins one revision early. A server takes a watch from the compacted revision itself, although the deletes of
-    /// that revision may be gone.
+    /// A strict watch begins one revision early. Of the compacted revision, a server has only each key's last change (S2).
     /// </summary>
     private Wire.WatchCreateRequest NextRequest() =>
-        new(request) { StartRevision = next > 1 && (IsStrict || next > request.StartRevision) ? next - 1 : next };
+        new(request) { StartRevision = next > 1 && IsStrict ? next - 1 : next };
 
     /// <summary>Removes the events that the reader has had. A message with nothing new becomes a bookmark.</summary>
     private void Take(WatchNews news)

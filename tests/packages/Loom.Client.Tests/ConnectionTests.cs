@@ -78,6 +78,11 @@ internal sealed class ConnectionTests
             (await server.Store.DeleteAsync(KeyRange.Single(key))).Revision,
             physical: true
         );
+        Assert.That(await NextEventsAsync(), Is.EqualTo([""]), "the delete at the compacted revision, as on a replica");
+
+        await BreakAsync();
+        await server.Store.PutAsync(key, Bytes("3"));
+        await server.Store.Maintenance.CompactAsync(await server.Store.PutAsync(key, Bytes("4")), physical: true);
         await Assert.ThatAsync(NextEventsAsync, Throws.InstanceOf<WatchCompactedException>());
 
         // The next stream begins only when the test reads on.
