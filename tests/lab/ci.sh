@@ -80,9 +80,20 @@ leases() {
     fi
 }
 
+# Three voters and three observers. etcd's clients call all six, and so do three of Loom.Client.
+fleet() {
+    target=loom-observers
+    if [ -z "${clients:-}" ]; then
+        dotnet publish clients -c Release -o bin/clients -v q --nologo || { echo "lab FAIL fleet-$1: the clients cannot be built"; return; }
+        clients="$PWD/bin/clients/Loom.Lab.Clients"
+    fi
+    run "fleet-$1" 0 --seconds "${LAB_SECONDS:-75}" --hold 3 --interval 3 --wan 10,20,30 --workers 12 --rate 150 --ops-per-key 1000000 --clients "$clients" \
+        --faults kill,kill-leader,kill-observers,pause,pause-leader,isolate-dc,partition,mute,powercut-dc --model rev --seed "$1"
+}
+
 mkdir -p results
 for seed in ${LAB_SEEDS:-1}; do
-    for suite in ${LAB_SUITES:-mixed members upgrade power datacenters disks damage leases cuts}; do
+    for suite in ${LAB_SUITES:-mixed members upgrade power datacenters disks damage leases fleet cuts}; do
         target=loom
         case "$suite" in
             mixed) faults=kill,kill-leader,pause,pause-leader,partition ;;
@@ -93,8 +104,9 @@ for seed in ${LAB_SEEDS:-1}; do
             disks) faults=slowsync,failsync,diskfull ;;
             damage) faults=bitflip,truncate,bitflip-tail,zero-tail ;;
             leases) leases "$seed"; continue ;;
+            fleet) fleet "$seed"; continue ;;
             cuts) cuts "$seed"; continue ;;
-            *) echo "lab FAIL: no suite $suite (mixed members upgrade power datacenters disks damage leases cuts)"; exit 1 ;;
+            *) echo "lab FAIL: no suite $suite (mixed members upgrade power datacenters disks damage leases fleet cuts)"; exit 1 ;;
         esac
         run "$suite-$seed" 0 --seconds "$seconds" --faults "$faults" --model rev --seed "$seed"
     done
