@@ -30,6 +30,7 @@ internal static class FleetRun
                     "cost" => ReplicaCost.MeasureAsync(root, token),
                     "start" => ObserverStart.MeasureAsync(root, token),
                     "failover" => SourceFailover.MeasureAsync(root, token),
+                    "client" => ClientSpeed.MeasureAsync(root, token),
                     _ => throw new ArgumentException($"There is no part {part}.", nameof(parts)),
                 }
             );

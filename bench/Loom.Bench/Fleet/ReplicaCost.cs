@@ -10,7 +10,7 @@ namespace Loom.Bench.Fleet;
 internal static class ReplicaCost
 {
     private const int Rounds = 3;
-    private const int Puts = 1500;
+    private const int Puts = 600;
 
     private static readonly (int Standbys, int Observers)[] Cases = [(0, 0), (0, 1), (0, 30), (0, 100), (30, 0)];
 
@@ -32,6 +32,7 @@ internal static class ReplicaCost
             string directory = Path.Combine(root, Invariant($"cost-{trial}"));
             samples[trial % Cases.Length].Add(await SampleAsync(standbys, observers, directory, token));
             Directory.Delete(directory, recursive: true);
+            Console.WriteLine($"{standbys} standbys, {observers} observers: {samples[trial % Cases.Length][^1]}");
         }
 
         Sample[] medians = [.. samples.Select(Median)];
@@ -88,7 +89,7 @@ internal static class ReplicaCost
         await Task.Delay(TimeSpan.FromSeconds(observers > 0 ? 6 : 1), token);
         int leader = await cluster.LeaderAsync();
         using GrpcChannel channel = EtcdApiPeer.Open(cluster.Endpoints[leader]);
-        await PutAsync(channel, 200, token);
+        await PutAsync(channel, 100, token);
         Dictionary<int, string> datacenters = new[] { cluster.Nodes, fleet.Nodes }
             .SelectMany(nodes => nodes.Select((node, i) => (node.Id, LoomNodePeer.DatacenterOf(i))))
             .ToDictionary();
