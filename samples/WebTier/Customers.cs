@@ -1,5 +1,3 @@
-using System.Net.Http.Json;
-
 namespace Loom.Samples;
 
 /// <summary>Each customer adds an item and reads the cart, again and again. No request is repeated.</summary>

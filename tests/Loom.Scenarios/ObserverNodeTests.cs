@@ -108,7 +108,7 @@ public sealed class ObserverNodeTests
         Assert.That(Ctl("--user=root:pw", "put", "colour", "green"), Is.EqualTo("OK\n"));
     }
 
-    private static Task SaysAsync(Func<string> command, string text) =>
+    private static Task<string> SaysAsync(Func<string> command, string text) =>
         Wait.UntilAsync(() => Task.FromResult(command()), said => said.Contains(text, StringComparison.Ordinal));
 
     private string Ctl(params string[] words) => Interop.Run("etcdctl", ["--endpoints", url, .. words]);

@@ -152,7 +152,7 @@ public sealed class LeavingTests
         Assert.That(told, Does.Contain("it was removed, by an operator or as a dead standby"));
     }
 
-    private static Task ChangeAsync(RaftNode node, MembershipChange change) =>
+    private static Task<string> ChangeAsync(RaftNode node, MembershipChange change) =>
         Wait.UntilAsync(() => TryAsync(node, change), refusal => refusal is null);
 
     /// <summary>Null: the change is made. Else why the cluster refuses it.</summary>
