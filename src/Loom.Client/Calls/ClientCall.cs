@@ -97,7 +97,7 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
     public LoomException Fail(LoomException error) =>
         IsInDoubt && error.Outcome != WriteOutcome.Unknown
             ? new OutcomeUnknownException(
-                error.Code,
+                CodeInDoubt(error.Code),
                 $"Outcome of this write: unknown. The response to an attempt was lost. Read the keys before you write again. The last attempt ended so: {error.Text}",
                 error
             )
@@ -129,7 +129,16 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
         string text =
             $"The call did not succeed within the client's RequestTimeout.{outcome} See with loom status whether members are missing.{cause}";
         return IsInDoubt
-            ? new OutcomeUnknownException(code, text, Cause)
+            ? new OutcomeUnknownException(CodeInDoubt(code), text, Cause)
             : new LoomException(code, text, WriteOutcome.NotApplied, Cause);
     }
+
+    /// <summary>
+    /// Only these codes come with an unknown outcome on a replica. A caller takes any other for a refusal, and may write
+    /// again: in smaller parts, after a pause, or in another way.
+    /// </summary>
+    private static LoomErrorCode CodeInDoubt(LoomErrorCode last) =>
+        last is LoomErrorCode.NoQuorum or LoomErrorCode.Stopped or LoomErrorCode.Failed
+            ? last
+            : LoomErrorCode.DeadlineExceeded;
 }

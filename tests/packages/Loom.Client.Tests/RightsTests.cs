@@ -111,7 +111,9 @@ internal sealed class RightsTests
 
         await Assert.ThatAsync(
             async () => await bob.PutAsync("ann/lost", "2"),
-            Fails<OutcomeUnknownException>(LoomErrorCode.PermissionDenied, Raft.WriteOutcome.Unknown)
+            Fails<OutcomeUnknownException>(LoomErrorCode.DeadlineExceeded, Raft.WriteOutcome.Unknown)
+                .And.InnerException.Property(nameof(LoomException.Code))
+                .EqualTo(LoomErrorCode.PermissionDenied)
         );
 
         server.BeforeLoss = null;

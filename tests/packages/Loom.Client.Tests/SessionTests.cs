@@ -110,7 +110,8 @@ internal sealed class SessionTests : IDisposable
 
         await Assert.ThatAsync(
             async () => await client.PutAsync(key, Bytes("2")),
-            Throws.InstanceOf<OutcomeUnknownException>().With.Message.Contains("session")
+            Fails<OutcomeUnknownException>(LoomErrorCode.DeadlineExceeded, WriteOutcome.Unknown)
+                .And.Message.Contains("session")
         );
 
         Assert.That(await VersionAsync(), Is.EqualTo(2));
