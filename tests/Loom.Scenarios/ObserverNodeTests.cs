@@ -32,6 +32,7 @@ public sealed class ObserverNodeTests
         );
         await Wait.UntilAsync(() => GetAsync("/livez"), response => response.Status == HttpStatusCode.OK);
         Assert.That((await GetAsync("/readyz")).Status, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
+        Assert.That((await GetAsync("/readyz?verbose")).Text, Does.Contain("no member feeds this observer"));
         Assert.That(Cli("status"), Does.Contain("the endpoint is an observer (no member feeds "));
 
         await cluster.ServeAsync();

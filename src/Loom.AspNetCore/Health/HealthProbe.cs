@@ -118,7 +118,9 @@ internal sealed class HealthProbe(ILoomReplica store)
         }
         catch (OperationCanceledException)
         {
-            return $"no quorum confirmed a read within {timeout.TotalSeconds} s";
+            return Status?.Raft is { IsObserver: true, Problem: { } problem }
+                ? problem
+                : $"no quorum confirmed a read within {timeout.TotalSeconds} s";
         }
     }
 }

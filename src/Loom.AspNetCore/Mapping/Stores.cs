@@ -1,4 +1,5 @@
 using Loom.AspNetCore.Health;
+using Loom.Client;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Mapping;
@@ -17,7 +18,9 @@ internal static class Stores
     public static ILoomReplica Find(IServiceProvider host, string? name) =>
         (name is null ? host.GetService<ILoomReplica>() : host.GetKeyedService<ILoomReplica>(name))
         ?? throw new InvalidOperationException(
-            $"The host has no such store to serve. Call builder.Services.{CallOf(name)} before builder.Build()."
+            (name is null ? host.GetService<ILoomStore>() : host.GetKeyedService<ILoomStore>(name)) is LoomClient
+                ? "This store is a client, and has no replica to serve. For its readiness, call app.MapHealthChecks(\"/readyz\")."
+                : $"The host has no such store to serve. Call builder.Services.{CallOf(name)} before builder.Build()."
         );
 
     public static void EndReadinessWithHost(IServiceProvider host, HealthProbe health) =>

@@ -18,6 +18,8 @@ namespace Loom.Client.Connections;
 /// <param name="datacenter">Only a ready server in this datacenter counts. Null: any server does.</param>
 internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEndPoint? last, string? datacenter)
 {
+    private const string PeerPortHint = " If that is a peer port, name the client port instead, by default 2379.";
+
     private static readonly TimeSpan GreetingTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ConcurrentQueue<(LoomErrorCode Code, string Text)> failures = new();
@@ -125,12 +127,18 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEnd
         catch (Exception exception) when (exception is RpcException or TlsFileException or NotSupportedException)
         {
             string why = timeout.IsCancellationRequested ? "it did not respond in time" : ReasonOf(exception);
-            Fail(url, $"cannot be reached: {why.TrimEnd('.')}.");
+            Fail(url, $"cannot be reached: {why.TrimEnd('.')}.{(HasHungUp(exception) ? PeerPortHint : "")}");
         }
 
         server?.Dispose();
         return null;
     }
+
+    /// <summary>The port took the connection, and closed it without a response.</summary>
+    private static bool HasHungUp(Exception exception) =>
+        (exception as RpcException)?.Status.DebugException?.GetBaseException()
+            is IOException
+                or SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown };
 
     private static string ReasonOf(Exception exception) =>
         exception is RpcException { Status: var status }

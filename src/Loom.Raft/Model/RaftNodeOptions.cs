@@ -148,7 +148,7 @@ public sealed class RaftNodeOptions
     /// only when it forms one.
     /// </summary>
     public IReadOnlyList<string> Errors() =>
-        InitialCluster.Count == 0
+        InitialCluster.Count == 0 || Seeds.Count > 0
             ? RaftNodeOptionsCheck.Errors(this)
             : [.. RaftNodeOptionsCheck.Errors(this), .. InitialConfiguration.Errors(InitialCluster, this)];
 

@@ -89,6 +89,10 @@ internal static class ChannelHandshake
                 "it speaks TLS, and its URL here is http://: write https:// on every member, and give this one a certificate (--peer-cert-file and --peer-key-file, LoomOptions.PeerTls)"
             );
         }
+        if (start.AsSpan().SequenceEqual("HTTP"u8))
+        {
+            throw new WireException("it speaks HTTP, as a client port does. Name the peer port, by default 2380");
+        }
         byte[] header = [.. start, .. ReadExactly(wire, Frame.HeaderSize - sizeof(uint), deadline, now)];
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(header);
         if (length > Frame.MaxBody)

@@ -29,10 +29,14 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
             ? "Votes do not move by themselves, and votes that have moved do not return. Dead standbys are not removed."
             : $"A voter that has failed for {GoDuration.Write(delay)} gives its vote to a standby. It gets the vote again after it has been well for {GoDuration.Write(10 * delay)}.";
 
+    // The leader itself must have missed the standby for twice the failover delay (E15).
+    private TimeSpan TimeToRemoval =>
+        new(Math.Max(then.AutopilotRemovalDelay.Ticks, 2 * then.AutopilotFailoverDelay.Ticks));
+
     private string RemovalDelay() =>
         then.AutopilotRemovalDelay == TimeSpan.Zero ? "Dead standbys stay until you remove them."
         : then.AutopilotFailoverDelay == TimeSpan.Zero ? "No standby is removed while autopilot-failover-delay is off."
-        : $"A standby that has been dead for {GoDuration.Write(then.AutopilotRemovalDelay)} is removed for good, also one that is dead already. To come back, it must be added again.";
+        : $"A standby that has been dead for {GoDuration.Write(TimeToRemoval)} is removed for good, also one that is dead already. To come back, it must be added again.";
 
     private string ReadLeases() =>
         then.ReadLeases

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using Loom.Store;
 using Loom.Testing;
 using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -51,6 +52,7 @@ internal sealed class HostingTests
         CancellationToken ct = CancellationToken.None;
 
         // on the page
+        // using Loom.Client; using Loom.Store;
         await using LoomClient store = new(new LoomClientOptions { Endpoints = endpoints, Datacenter = "east" });
         long visits = await store.AddAsync("visits", 1, ct);
         await new LoomJobs(store, "mail").EnqueueAsync("welcome"u8.ToArray(), ct);
@@ -75,6 +77,45 @@ internal sealed class HostingTests
         using IHost host = builder.Build();
 
         await Assert.ThatAsync(() => host.StartAsync(), Throws.Exception.With.Message.Contains(message));
+    }
+
+    [Test]
+    public async Task The_probes_of_a_replica_name_the_health_check_of_a_client()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Services.AddLoomClient();
+        await using WebApplication app = builder.Build();
+
+        Assert.That(
+            () => app.MapLoomProbes(),
+            Throws.InvalidOperationException.With.Message.Contains("MapHealthChecks")
+        );
+    }
+
+    [Test]
+    public async Task A_client_at_a_peer_port_says_so()
+    {
+        string peer = SharedCluster.Follower.Store.Cluster.Members[0].PeerUrls[0];
+        await using LoomClient client = new(
+            new() { Endpoints = [peer], RequestTimeout = TimeSpan.FromMilliseconds(500) }
+        );
+
+        await Wait.UntilAsync(
+            async () => (await Assert.CatchAsync<LoomException>(async () => await client.ReadBarrierAsync()))!.Message,
+            message => message.Contains("name the client port instead", StringComparison.Ordinal)
+        );
+    }
+
+    [Test]
+    public async Task An_observer_at_a_client_port_says_so()
+    {
+        await using LoomStore observer = await LoomStore.OpenAsync(
+            new() { Seeds = [$"http://{SharedCluster.Follower.Endpoint}"] }
+        );
+
+        await Wait.UntilAsync(() =>
+            observer.Status.Raft.Problem?.Contains("Name the peer port", StringComparison.Ordinal) == true
+        );
     }
 
     [Test]
