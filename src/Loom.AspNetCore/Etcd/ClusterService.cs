@@ -26,7 +26,14 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
             await store.ReadBarrierAsync(CancellationToken.None);
         }
 
-        return new Wire.MemberListResponse { Header = headers.WithoutRevision(), Members = { Members() } };
+        // Go's client takes its endpoints from this list. After an empty one it would never call a server again.
+        Wire.MemberListResponse response = new() { Header = headers.WithoutRevision(), Members = { Members() } };
+        return response.Members.Count > 0
+            ? response
+            : throw new LoomException(
+                LoomErrorCode.StateAwaited,
+                "This server knows no members yet. Try again, or call another server."
+            );
     }
 
     /// <summary>
@@ -116,8 +123,8 @@ internal sealed class ClusterService(ILoomReplica store, Callers callers, Header
         {
             ID = member.Id.Value,
 
-            // An empty name means to etcd's clients that the member was never started.
-            Name = member.Incarnation == 0 ? "" : member.Name,
+            // An empty name means to etcd's clients that the member was never started. Go's client drops its URL then.
+            Name = member.Incarnation == 0 && member.Id != raft.MemberId ? "" : member.Name,
 
             // A standby serves everything a voter serves. Shown as a learner, Go's clients would refuse to use it.
             IsLearner = member.Role is MemberRole.Learner or MemberRole.Joining,
