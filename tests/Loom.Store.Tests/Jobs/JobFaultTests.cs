@@ -111,13 +111,15 @@ internal sealed class JobFaultTests
             permits.Release(1_000_000);
             LoomStore store = cluster[cluster.Datacenters[0]];
             LoomJobs jobs = new(store, "q");
-            foreach (
-                string id in Ids.Except(await jobs.IdsAsync(JobState.Cancelled))
-                    .Except(await jobs.IdsAsync(JobState.Dead))
-            )
+            foreach (string id in Ids)
             {
                 // The first enqueue may have failed. If it has not, this one must change nothing.
-                await EnqueueAsync(store, id);
+                // An enqueue replaces a cancelled or dead job, and a worker may put one aside at this moment.
+                await store.TransactAsync(t =>
+                {
+                    t.When(Conditions.Missing(jobs.Keys.Cancelled[id])).When(Conditions.Missing(jobs.Keys.Dead[id]));
+                    jobs.Enqueue(t, default, OptionsOf(id));
+                });
             }
 
             await Wait.UntilAsync(
@@ -161,7 +163,9 @@ internal sealed class JobFaultTests
         }
 
         private static Task<EnqueueResult> EnqueueAsync(ILoomReplica store, string id) =>
-            new LoomJobs(store, "q").EnqueueAsync(default, new() { Key = id, MaxAttempts = int.MaxValue }).AsTask();
+            new LoomJobs(store, "q").EnqueueAsync(default, OptionsOf(id)).AsTask();
+
+        private static JobOptions OptionsOf(string id) => new() { Key = id, MaxAttempts = int.MaxValue };
 
         private async Task ActAsync(string name, Worker worker)
         {
