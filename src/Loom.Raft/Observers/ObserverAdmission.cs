@@ -32,7 +32,7 @@ internal static class ObserverAdmission
         : theirs.TokenHash != tokenHash
             ? (
                 HelloVerdict.WrongCluster,
-                "the observer has another cluster token. Give it the members' ClusterToken (--initial-cluster-token)"
+                "the observer has another cluster token. Give it the members' token (--initial-cluster-token, LoomOptions.ClusterToken)"
             )
         : theirs.ClusterId != 0 && theirs.ClusterId != clusterId
             ? (
