@@ -1,0 +1,37 @@
+using Loom.Client.Calls;
+using Loom.Store;
+using Loom.TestSupport;
+
+namespace Loom.Client.Tests;
+
+/// <summary>Goal: a client's write waits for each earlier write of its keys, and for no other.</summary>
+internal sealed class KeyOrderTests
+{
+    [TestCase(true)]
+    [TestCase(false)]
+    public async Task A_range_and_a_key_in_it_keep_their_order(bool isRangeFirst)
+    {
+        (KeyRange range, KeyRange key) = (KeyRange.Prefix("a/"), KeyRange.Single("a/1"));
+        KeyOrder order = new();
+        KeyOrder.Turn first = order.Join([isRangeFirst ? range : key]);
+        using KeyOrder.Turn second = order.Join([isRangeFirst ? key : range]);
+        using KeyOrder.Turn other = order.Join([KeyRange.Single("b")]);
+
+        Assert.That((second.Earlier.IsCompleted, other.Earlier.IsCompleted), Is.EqualTo((false, true)));
+        first.Dispose();
+        await second.Earlier.WaitAsync(Wait.Timeout);
+    }
+
+    [Test]
+    public async Task A_write_that_is_given_up_lets_no_later_one_pass_an_earlier_one()
+    {
+        KeyOrder order = new();
+        KeyOrder.Turn first = order.Join([KeyRange.Single("a")]);
+        order.Join([KeyRange.Single("a")]).Dispose();
+        using KeyOrder.Turn third = order.Join([KeyRange.Single("a")]);
+
+        Assert.That(third.Earlier.IsCompleted, Is.False);
+        first.Dispose();
+        await third.Earlier.WaitAsync(Wait.Timeout);
+    }
+}
