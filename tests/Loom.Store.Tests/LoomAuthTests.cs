@@ -521,18 +521,18 @@ internal sealed class LoomAuthTests
         await store.ReadBarrierAsync();
         bool hasState = false;
         store.Replica.Machine.HasState = () => hasState;
-        ILoomReplica anybody = store.As(LoomIdentity.Anonymous);
-        await RefusedAsync(() => NothingAsync(anybody.Auth.RequireRootAsync()), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.Auth.AddUserAsync("x", Password), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.Maintenance.HashAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.Maintenance.OpenBackupAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.Auth.ListUsersAsync(), LoomErrorCode.StateAwaited);
-        await RefusedAsync(() => anybody.Auth.RequireUserAsync(), LoomErrorCode.StateAwaited);
-        await anybody.AdmitToStatusAsync(CancellationToken.None);
+        ILoomReplica anonymous = store.As(LoomIdentity.Anonymous);
+        await RefusedAsync(() => NothingAsync(anonymous.Auth.RequireRootAsync()), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anonymous.Auth.AddUserAsync("x", Password), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anonymous.Maintenance.HashAsync(), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anonymous.Maintenance.OpenBackupAsync(), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anonymous.Auth.ListUsersAsync(), LoomErrorCode.StateAwaited);
+        await RefusedAsync(() => anonymous.Auth.RequireUserAsync(), LoomErrorCode.StateAwaited);
+        await anonymous.AdmitToStatusAsync(CancellationToken.None);
         hasState = true;
-        await anybody.Auth.RequireRootAsync();
+        await anonymous.Auth.RequireRootAsync();
         hasState = false;
-        await anybody.Auth.RequireRootAsync();
+        await anonymous.Auth.RequireRootAsync();
     }
 
     private static async ValueTask<int> NothingAsync(ValueTask call)
