@@ -18,6 +18,9 @@ internal static class FreePorts
     private const int Blocks = 22;
     private const int BlockSize = 1_000;
 
+    // The only "bad port" of the Fetch standard in these blocks. A browser does not connect to it.
+    private const int RefusedByBrowsers = 10_080;
+
     private static readonly Lock Gate = new();
     private static readonly List<TcpListener> Held = [];
     private static int last;
@@ -42,7 +45,7 @@ internal static class FreePorts
             }
 
             last++;
-            if (TryListen(last) is { } free)
+            if (last != RefusedByBrowsers && TryListen(last) is { } free)
             {
                 free.Dispose();
                 return last;
