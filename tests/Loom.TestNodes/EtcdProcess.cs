@@ -25,9 +25,11 @@ internal sealed class EtcdProcess : IDisposable
 
     public GrpcChannel Channel { get; }
 
-    public static async Task<EtcdProcess> StartAsync(params string[] options)
+    public static Task<EtcdProcess> StartAsync(params string[] options) => StartAsync(EtcdVersion.V34, options);
+
+    public static async Task<EtcdProcess> StartAsync(EtcdVersion version, params string[] options)
     {
-        string path = Interop.Require("etcd");
+        string path = Programs.Require("etcd", version);
         string directory = Directory.CreateTempSubdirectory("loom-etcd-").FullName;
         int client = FreePorts.Take();
         int peer = FreePorts.Take();

@@ -71,14 +71,15 @@ internal static class Interop
             RedirectStandardError = true,
             RedirectStandardInput = true,
         };
-        if (program == "etcdctl" && !arguments.Any(a => a.StartsWith("--command-timeout", StringComparison.Ordinal)))
+        bool isEtcdctl = Path.GetFileName(program) == "etcdctl";
+        if (isEtcdctl && !arguments.Any(a => a.StartsWith("--command-timeout", StringComparison.Ordinal)))
         {
             // Its own is five seconds, which a loaded machine may need.
             start.ArgumentList.Add("--command-timeout=60s");
         }
 
         bool Has(string flag) => arguments.Any(a => a.StartsWith(flag, StringComparison.Ordinal));
-        if (program == "etcdctl" && Has("--user") && !Has("--dial-timeout"))
+        if (isEtcdctl && Has("--user") && !Has("--dial-timeout"))
         {
             // The login counts as dialling, which gets two seconds. A node hashes passwords behind all other work.
             start.ArgumentList.Add("--dial-timeout=60s");

@@ -1,0 +1,11 @@
+namespace Loom.TestSupport;
+
+/// <summary>The versions of etcd that tests compare with. It is public because tests take it as a parameter.</summary>
+public enum EtcdVersion
+{
+    /// <summary>3.4.23, the package of Debian 12.</summary>
+    V34,
+
+    /// <summary>3.5.30 or a later 3.5, from <c>.ci/programs</c>.</summary>
+    V35,
+}
