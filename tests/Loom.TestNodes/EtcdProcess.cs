@@ -25,11 +25,11 @@ internal sealed class EtcdProcess : IDisposable
 
     public GrpcChannel Channel { get; }
 
-    public static Task<EtcdProcess> StartAsync(params string[] options) => StartAsync(EtcdVersion.V34, options);
+    public static Task<EtcdProcess> StartAsync(params string[] options) => StartAsync(EtcdRelease.V34, options);
 
-    public static async Task<EtcdProcess> StartAsync(EtcdVersion version, params string[] options)
+    public static async Task<EtcdProcess> StartAsync(EtcdRelease release, params string[] options)
     {
-        string path = Programs.Require("etcd", version);
+        string path = Programs.Require("etcd", release);
         string directory = Directory.CreateTempSubdirectory("loom-etcd-").FullName;
         int client = FreePorts.Take();
         int peer = FreePorts.Take();

@@ -26,7 +26,7 @@ internal static class Programs
         return path;
     }
 
-    /// <summary>The path of etcd or etcdctl in this version.</summary>
-    public static string Require(string program, EtcdVersion version) =>
-        version == EtcdVersion.V34 ? Interop.Require(program) : Require(program);
+    /// <summary>The path of etcd or etcdctl in this release.</summary>
+    public static string Require(string program, EtcdRelease release) =>
+        release == EtcdRelease.V34 ? Interop.Require(program) : Require(program);
 }

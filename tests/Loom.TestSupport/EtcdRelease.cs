@@ -1,7 +1,7 @@
 namespace Loom.TestSupport;
 
-/// <summary>The versions of etcd that tests compare with. It is public because tests take it as a parameter.</summary>
-public enum EtcdVersion
+/// <summary>The releases of etcd that tests compare with. It is public because tests take it as a parameter.</summary>
+public enum EtcdRelease
 {
     /// <summary>3.4.23, the package of Debian 12.</summary>
     V34,
