@@ -44,7 +44,7 @@ internal sealed class ClientMaintenance(CallerCalls calls) : ILoomMaintenance, I
     public ValueTask<HashResult> HashAsync(
         Revision revision = default,
         CancellationToken cancellationToken = default
-    ) => throw CallerCalls.NotSupported("hash the history of a member", "etcdctl endpoint hashkv");
+    ) => throw CallerCalls.NotSupported("hash the history of a member", "loom member hash");
 
     public ValueTask<Alarm?> RaiseAlarmAsync(
         AlarmKind kind,
@@ -56,7 +56,7 @@ internal sealed class ClientMaintenance(CallerCalls calls) : ILoomMaintenance, I
         AlarmKind kind,
         MemberId member,
         CancellationToken cancellationToken = default
-    ) => throw CallerCalls.NotSupported("disarm an alarm", "etcdctl alarm disarm");
+    ) => throw CallerCalls.NotSupported("disarm an alarm", "loom alarm disarm");
 
     public ValueTask<Stream> OpenBackupAsync(CancellationToken cancellationToken = default) =>
         throw CallerCalls.NotSupported("take a backup", "loom backup");

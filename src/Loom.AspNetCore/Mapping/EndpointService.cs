@@ -38,7 +38,7 @@ internal sealed class EndpointService(IServiceProvider host, ClientEndpoint endp
                     .CreateLogger("Loom.Server.Port")
                     .LogWarning(
                         NodeEvents.EndpointOpen,
-                        "Any program that reaches {Url} can read and change all keys. Add users (etcdctl user add root, then etcdctl auth enable). "
+                        "Any program that reaches {Url} can read and change all keys. Add users (loom auth enable). "
                             + "Or require client certificates, or call MapLoom().RequireAuthorization(), or listen on 127.0.0.1 only",
                         endpoint.BoundUrl
                     );

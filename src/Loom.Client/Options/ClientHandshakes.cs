@@ -20,6 +20,9 @@ internal sealed class ClientHandshakes(TlsOptions tls)
         : string.IsNullOrEmpty(tls.CertificateFile) ? null
         : TlsMaterial.Of(tls, TlsFiles.Text(tls.CertificateFile), TlsFiles.Text(tls.KeyFile), null).Certificate;
 
+    /// <summary>What the client shows. Null: nothing.</summary>
+    public X509Certificate2? Certificate => certificate?.TargetCertificate;
+
     /// <summary>For one channel.</summary>
     public SslClientAuthenticationOptions With(string host) =>
         new()

@@ -2,7 +2,8 @@ using System.Globalization;
 
 namespace Loom.Raft.Options;
 
-/// <summary>Durations as Go writes them: "100ms", "1m30s", "2h".</summary>
+/// <summary>Durations as Go writes them: "100ms", "1m30s", "2h". Days ("30d") are read too, but never
+/// written: older members and Go do not know them.</summary>
 internal static class GoDuration
 {
     private static readonly string[] Units = ["h", "m", "s", "ms"];
@@ -70,6 +71,7 @@ internal static class GoDuration
             "s" => 1000,
             "m" => 60_000,
             "h" => 3_600_000,
+            "d" => 86_400_000,
             _ => null,
         };
 }

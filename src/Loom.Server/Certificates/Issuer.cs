@@ -26,37 +26,49 @@ internal sealed class Issuer : IDisposable
     private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
 
     private readonly X509Certificate2 authority;
-    private readonly TimeSpan validity;
 
-    private Issuer(X509Certificate2 authority, string key, TimeSpan validity)
+    private Issuer(X509Certificate2 authority, string key)
     {
         this.authority = authority;
-        this.validity = validity;
         Pair = new IssuedPair(authority.ExportCertificatePem() + "\n", key);
     }
 
     /// <summary>The CA itself.</summary>
     public IssuedPair Pair { get; }
 
+    public DateTimeOffset Expires => authority.NotAfter;
+
     /// <summary>A new CA.</summary>
     public static Issuer New(string name, TimeSpan validity)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = Request(name, key);
-        request.CertificateExtensions.Add(
-            new X509BasicConstraintsExtension(
-                certificateAuthority: true,
-                hasPathLengthConstraint: false,
-                pathLengthConstraint: 0,
-                critical: true
-            )
-        );
-        request.CertificateExtensions.Add(
-            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true)
-        );
         DateTimeOffset now = DateTimeOffset.UtcNow;
-        return new Issuer(request.CreateSelfSigned(now - Earlier, now + validity), Pem(key), validity);
+        return new Issuer(Authority(Subject(name), key).CreateSelfSigned(now - Earlier, now + validity), Pem(key));
     }
+
+    /// <summary>A CA that was made before: the first certificate of the text.</summary>
+    /// <exception cref="CryptographicException">The text is damaged, or the key is not that of the certificate.</exception>
+    public static Issuer Open(IssuedPair pair)
+    {
+        using ECDsa key = ReadKey(pair.Key);
+        using X509Certificate2 certificate = X509Certificate2.CreateFromPem(pair.Certificate);
+        return certificate
+            .PublicKey.ExportSubjectPublicKeyInfo()
+            .AsSpan()
+            .SequenceEqual(key.ExportSubjectPublicKeyInfo())
+            ? new Issuer(certificate.CopyWithPrivateKey(key), pair.Key)
+            : throw new CryptographicException($"The key does not belong to the certificate {certificate.Subject}.");
+    }
+
+    /// <summary>The names and addresses for which a certificate is valid.</summary>
+    public static string[] HostsOf(X509Certificate2 certificate) =>
+        [
+            .. certificate
+                .Extensions.OfType<X509SubjectAlternativeNameExtension>()
+                .SelectMany(names =>
+                    names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(ip => $"{ip}"))
+                ),
+        ];
 
     /// <summary>A self-signed pair, for one member that was given none.</summary>
     public static IssuedPair SelfSigned(string name, IEnumerable<string> hosts, TimeSpan validity)
@@ -68,11 +80,34 @@ internal sealed class Issuer : IDisposable
         return new IssuedPair(certificate.ExportCertificatePem() + "\n", Pem(key));
     }
 
-    /// <summary>A pair that this CA signed.</summary>
+    /// <summary>A pair that this CA signed. It ends with the CA at the latest.</summary>
     public IssuedPair Issue(string name, IEnumerable<string> hosts, CertificateUse use, TimeSpan? validFor = null)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = Leaf(name, key, hosts, use);
+        return new IssuedPair(Sign(Leaf(name, key, hosts, use), validFor), Pem(key));
+    }
+
+    /// <summary>A new certificate for a key, both as PEM.</summary>
+    /// <exception cref="CryptographicException">The key is damaged, or of another kind.</exception>
+    public string Renew(string name, string key, IEnumerable<string> hosts, CertificateUse use, TimeSpan validFor)
+    {
+        using ECDsa same = ReadKey(key);
+        return Sign(Leaf(name, same, hosts, use), validFor);
+    }
+
+    /// <summary>A certificate of this CA with a later end, as PEM.</summary>
+    public string Extend(TimeSpan validity)
+    {
+        using ECDsa key = ReadKey(Pair.Key);
+        using X509Certificate2 extended = Authority(authority.SubjectName, key)
+            .CreateSelfSigned(authority.NotBefore, DateTimeOffset.UtcNow + validity);
+        return extended.ExportCertificatePem() + "\n";
+    }
+
+    public void Dispose() => authority.Dispose();
+
+    private string Sign(CertificateRequest request, TimeSpan? validFor)
+    {
         request.CertificateExtensions.Add(
             X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
                 authority,
@@ -80,24 +115,38 @@ internal sealed class Issuer : IDisposable
                 includeIssuerAndSerial: false
             )
         );
-        DateTimeOffset until = DateTimeOffset.UtcNow + (validFor ?? validity);
-        DateTimeOffset from = new(authority.NotBefore);
 
-        // A certificate outlives its CA by nothing, or .NET would not sign it.
+        // The life of a certificate lies within that of its CA, or .NET would not sign it.
+        DateTimeOffset now = DateTimeOffset.UtcNow;
         using X509Certificate2 certificate = request.Create(
             authority,
-            from,
-            until < authority.NotAfter ? until : new DateTimeOffset(authority.NotAfter),
+            now - Earlier > authority.NotBefore ? now - Earlier : authority.NotBefore,
+            validFor is { } time && now + time < Expires ? now + time : Expires,
             RandomNumberGenerator.GetBytes(16)
         );
-        return new IssuedPair(certificate.ExportCertificatePem() + "\n", Pem(key));
+        return certificate.ExportCertificatePem() + "\n";
     }
 
-    public void Dispose() => authority.Dispose();
+    private static CertificateRequest Authority(X500DistinguishedName subject, ECDsa key)
+    {
+        CertificateRequest request = Request(subject, key);
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(
+                certificateAuthority: true,
+                hasPathLengthConstraint: false,
+                pathLengthConstraint: 0,
+                critical: true
+            )
+        );
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true)
+        );
+        return request;
+    }
 
     private static CertificateRequest Leaf(string name, ECDsa key, IEnumerable<string> hosts, CertificateUse use)
     {
-        CertificateRequest request = Request(name, key);
+        CertificateRequest request = Request(Subject(name), key);
         request.CertificateExtensions.Add(
             new X509BasicConstraintsExtension(
                 certificateAuthority: false,
@@ -144,12 +193,32 @@ internal sealed class Issuer : IDisposable
         return request;
     }
 
-    private static CertificateRequest Request(string name, ECDsa key)
+    private static X500DistinguishedName Subject(string name)
     {
         X500DistinguishedNameBuilder subject = new();
         subject.AddOrganizationName("Loom");
         subject.AddCommonName(name);
-        CertificateRequest request = new(subject.Build(), key, HashAlgorithmName.SHA256);
+        return subject.Build();
+    }
+
+    private static ECDsa ReadKey(string pem)
+    {
+        ECDsa key = ECDsa.Create();
+        try
+        {
+            key.ImportFromPem(pem);
+            return key;
+        }
+        catch (Exception exception) when (exception is ArgumentException or CryptographicException)
+        {
+            key.Dispose();
+            throw new CryptographicException("The key is no ECDSA key in PEM without a passphrase.", exception);
+        }
+    }
+
+    private static CertificateRequest Request(X500DistinguishedName subject, ECDsa key)
+    {
+        CertificateRequest request = new(subject, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return request;
     }

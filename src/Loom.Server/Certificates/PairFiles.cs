@@ -1,3 +1,5 @@
+using Loom.Raft.Platform;
+
 namespace Loom.Server.Certificates;
 
 /// <summary>Writes certificates that every user may read, and keys that only their owner may read.</summary>
@@ -13,6 +15,69 @@ internal static class PairFiles
         Write(keyPath, pair.Key, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         Write(certificatePath, pair.Certificate, ForAll);
     }
+
+    /// <summary>Writes a certificate. A reader sees the whole old file or the whole new one, also after a crash.</summary>
+    public static void Replace(string path, string certificate)
+    {
+        string part = PartOf(path);
+        try
+        {
+            Write(part, certificate, ForAll);
+            File.Move(part, path, overwrite: true);
+        }
+        finally
+        {
+            File.Delete(part);
+        }
+
+        FlushFolderOf(part);
+    }
+
+    /// <summary>Makes a folder that only its owner may enter. It gets its name when it is whole.</summary>
+    /// <exception cref="IOException">The path is taken, or cannot be written.</exception>
+    public static void CreateFolder(string path, Action<string> fill)
+    {
+        string part = PartOf(path);
+        _ = OperatingSystem.IsWindows()
+            ? Directory.CreateDirectory(part)
+            : Directory.CreateDirectory(
+                part,
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+            );
+        try
+        {
+            fill(part);
+            PosixFileSystem.Instance.FlushDirectory(part);
+
+            // Both calls fail where a file would be lost.
+            if (Directory.Exists(path))
+            {
+                Directory.Delete(path, recursive: false);
+            }
+
+            Directory.Move(part, path);
+        }
+        catch
+        {
+            Directory.Delete(part, recursive: true);
+            throw;
+        }
+
+        FlushFolderOf(part);
+    }
+
+    /// <summary>It is a file, or a folder that is not empty.</summary>
+    public static bool IsTaken(string path) =>
+        File.Exists(path) || (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any());
+
+    private static string PartOf(string path)
+    {
+        string whole = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        return Path.Combine(Path.GetDirectoryName(whole)!, $".{Path.GetFileName(whole)}.{Path.GetRandomFileName()}");
+    }
+
+    private static void FlushFolderOf(string path) =>
+        PosixFileSystem.Instance.FlushDirectory(Path.GetDirectoryName(path)!);
 
     private static void Write(string path, string text, UnixFileMode mode)
     {

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Contexts;
 using Loom.Server.Cli.Output;
@@ -32,10 +31,15 @@ internal sealed class CommandLineOptions
         HelpName = "json|jsonl|table|plain",
         Description = "table on a terminal, plain elsewhere",
     };
-    private readonly Option<string> timeout = new("--timeout", "--command-timeout")
+    private readonly DurationOption timeout = new("--timeout", "how long a call may take", "10s")
     {
-        DefaultValueFactory = _ => "10s",
-        Description = "how long a call may take",
+        Aliases = { "--command-timeout" },
+        Least = TimeSpan.FromMilliseconds(1),
+    };
+    private readonly Option<string?> certs = new("--certs")
+    {
+        HelpName = "folder",
+        Description = "a client's folder of loom certs, in place of the next three (LOOM_CERTS)",
     };
     private readonly Option<string?> cacert = new("--cacert")
     {
@@ -64,7 +68,7 @@ internal sealed class CommandLineOptions
     private readonly Option<string?> password = new("--password")
     {
         HelpName = "password",
-        Description = "his password (LOOM_PASSWORD)",
+        Description = "that user's password (LOOM_PASSWORD)",
     };
     private readonly Option<bool> quiet = new("--quiet", "-q")
     {
@@ -79,7 +83,7 @@ internal sealed class CommandLineOptions
 
     public void AddTo(Command root)
     {
-        Option[] all = [endpoints, named, output, timeout, cacert, cert, key, skipVerify, user, password, quiet];
+        Option[] all = [endpoints, named, output, timeout, certs, cacert, cert, key, skipVerify, user, password, quiet];
         foreach (Option option in all)
         {
             option.Recursive = true;
@@ -126,7 +130,7 @@ internal sealed class CommandLineOptions
 
     /// <summary>What the command line itself says about the cluster.</summary>
     public Connection Flags(ParseResult parsed) =>
-        new()
+        new Connection
         {
             Endpoints = ContextChoice.Text(parsed.GetValue(endpoints)),
             Cacert = ContextChoice.Text(parsed.GetValue(cacert)),
@@ -137,7 +141,7 @@ internal sealed class CommandLineOptions
                 : null,
             User = ContextChoice.Text(parsed.GetValue(user)),
             Password = ContextChoice.Text(parsed.GetValue(password)),
-        };
+        }.OverFolder(ContextChoice.Text(parsed.GetValue(certs)));
 
     /// <summary>What flags, variables and contexts say together.</summary>
     public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
@@ -162,11 +166,7 @@ internal sealed class CommandLineOptions
             throw CommandException.Usage($"unknown variable {variable}", $"did you mean {near}?");
         }
 
-        string time = parsed.GetValue(timeout)!;
-        TimeSpan limit =
-            GoDuration.Parse(time) is { } duration && duration > TimeSpan.Zero
-                ? duration
-                : throw CommandException.Usage($"--timeout is '{time}'", "write a duration such as 5s");
+        TimeSpan limit = timeout.Read(parsed);
         OutputMode mode = parsed.GetValue(output) switch
         {
             null => context.IsTerminal ? OutputMode.Table : OutputMode.Plain,

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Globalization;
+using Loom.Raft.Options;
 using Loom.Server.Demo;
 using Loom.Server.Errors;
 
@@ -12,27 +12,25 @@ internal static class DemoCommand
 
     public static Command Create(CommandContext context)
     {
-        Option<double> seconds = new("--seconds")
+        DurationOption length = new("--for", "how long traffic runs; at least 10s", "30s")
         {
-            DefaultValueFactory = _ => 30,
-            Description = "how long traffic runs; at least 10",
+            Least = TimeSpan.FromSeconds(MinSeconds),
+            Most = TimeSpan.FromDays(1),
         };
+        Option<double?> seconds = new("--seconds") { Hidden = true };
         Option<string?> wan = new("--wan")
         {
             HelpName = "EW,WS,ES",
-            Description = "round trips in ms between east-west, west-south, east-south, e.g. 20,40,80",
+            Description = "round trips between east-west, west-south, east-south, e.g. 20ms,40ms,80ms",
         };
         Option<bool> keep = new("--keep") { Description = "leave the cluster running after the audit" };
-        Option<bool> json = new("--json")
-        {
-            Description = "one JSON object on standard output at the end, nothing else there",
-        };
+        Option<bool> json = new("--json") { Hidden = true };
         Option<int> basePort = new("--base-port") { Description = "first of twelve consecutive ports" };
         Command command = new(
             "demo",
             "Start three datacenters, run traffic, kill one, and audit that nothing was lost"
         );
-        command.AddOptions(seconds, wan, keep, json, basePort);
+        command.AddOptions(length, seconds, wan, keep, json, basePort);
         command.SetAction(
             async (parsed, _) =>
             {
@@ -40,10 +38,10 @@ internal static class DemoCommand
                 {
                     DemoOptions options = new()
                     {
-                        Seconds = parsed.GetValue(seconds),
+                        Seconds = parsed.GetValue(seconds) ?? length.Read(parsed).TotalSeconds,
                         Wan = RoundTrips(parsed.GetValue(wan)),
                         Keep = parsed.GetValue(keep),
-                        Json = parsed.GetValue(json),
+                        Json = parsed.GetValue(json) || parsed.GetValue<string?>("--output") is "json" or "jsonl",
                         BasePort = parsed.GetValue(basePort),
                     };
                     Check(options);
@@ -65,7 +63,7 @@ internal static class DemoCommand
         {
             throw CommandException.Usage(
                 "--seconds is out of range: a datacenter could not die and come back",
-                "write --seconds 10 or more, up to 86400"
+                "write --for 10s or more, up to 1d"
             );
         }
 
@@ -89,14 +87,16 @@ internal static class DemoCommand
         int[] numbers =
         [
             .. parts.Select(p =>
-                int.TryParse(p, NumberStyles.None, CultureInfo.InvariantCulture, out int n) && n <= 1000 ? n : -1
+                GoDuration.Parse(p.All(char.IsAsciiDigit) ? p + "ms" : p, longest: 1000) is { } time
+                    ? (int)time.TotalMilliseconds
+                    : -1
             ),
         ];
         return numbers.Length == 3 && !numbers.Contains(-1)
             ? numbers
             : throw CommandException.Usage(
                 $"--wan is '{text}'",
-                "write three round trips in ms, at most 1000, e.g. --wan 20,40,80"
+                "write three round trips of at most 1s, e.g. --wan 20ms,40ms,80ms"
             );
     }
 }

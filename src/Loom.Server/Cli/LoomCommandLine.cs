@@ -1,7 +1,9 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Loom.Server.Cli.Access;
 using Loom.Server.Cli.Backups;
+using Loom.Server.Cli.Certs;
 using Loom.Server.Cli.Completion;
 using Loom.Server.Cli.Contexts;
 using Loom.Server.Cli.Following;
@@ -14,6 +16,7 @@ using Loom.Server.Cli.Manual;
 using Loom.Server.Cli.Members;
 using Loom.Server.Cli.Recovery;
 using Loom.Server.Cli.Revisions;
+using Loom.Server.Cli.Upkeep;
 using Loom.Server.Errors;
 using Loom.Store.Options;
 
@@ -26,18 +29,7 @@ namespace Loom.Server.Cli;
 internal static class LoomCommandLine
 {
     /// <summary>What etcd's own client does for a node, and <c>loom</c> does not do again.</summary>
-    private static readonly string[] EtcdctlOnly =
-    [
-        "elect",
-        "user",
-        "role",
-        "auth",
-        "compaction",
-        "endpoint",
-        "alarm",
-        "snapshot",
-        "move-leader",
-    ];
+    private static readonly string[] EtcdctlOnly = ["elect", "endpoint", "snapshot", "move-leader"];
 
     public static async Task<int> RunAsync(
         IReadOnlyList<string> arguments,
@@ -91,8 +83,6 @@ internal static class LoomCommandLine
             "Loom: one consistent state in several datacenters. `loom serve` runs a node; the other commands talk to one."
         );
         common.AddTo(root);
-        Command version = new("version", "Show the version");
-        version.SetAction(_ => VersionText.Write(context.Output));
         root.Subcommands.Add(
             new Command("serve", "Run a node (loom serve --help lists its settings)")
             {
@@ -119,17 +109,22 @@ internal static class LoomCommandLine
                     ConfigCommands.Create(common),
                     PlanCommand.Create(common),
                     WhyCommand.Create(common),
-                    AutopilotCommand.Create(common),
+                    Hidden(AutopilotCommand.Create(common)),
                     EventsCommand.Create(common),
                     AuditCommand.Create(common, context),
                     BackupCommands.Create(common),
-                    RestoreCommand.Create(common),
+                    Hidden(RestoreCommand.Create(common)),
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),
-                    CertsCommand.Create(context),
+                    CompactCommand.Create(common),
+                    AlarmCommands.Create(common),
+                    CertsCommands.Create(common),
+                    AuthCommands.Create(common),
+                    UserCommands.Create(common),
+                    RoleCommands.Create(common),
                     ContextCommands.Create(common, context),
                     CompletionCommand.Create(context),
-                    version,
+                    VersionText.Create(common),
                     ManualCommand.Create(context),
                     ExplainCommand.Create(common),
                     .. others,
@@ -140,6 +135,13 @@ internal static class LoomCommandLine
         }
 
         return root;
+    }
+
+    /// <summary>Another command does its work now. Scripts may still call it.</summary>
+    private static Command Hidden(Command command)
+    {
+        command.Hidden = true;
+        return command;
     }
 
     /// <summary>One line with the word that was not understood, one with the nearest that would be.</summary>
@@ -207,7 +209,7 @@ internal static class LoomCommandLine
     {
         for (SymbolResult? at = result; at is not null; at = at.Parent)
         {
-            foreach (Option option in at is CommandResult c ? c.Command.Options : [])
+            foreach (Option option in at is CommandResult c ? c.Command.Options.Where(o => !o.Hidden) : [])
             {
                 yield return option.Name;
             }

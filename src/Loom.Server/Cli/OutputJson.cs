@@ -1,6 +1,8 @@
 using System.Text.Json.Serialization;
+using Loom.Server.Cli.Access;
 using Loom.Server.Cli.Backups;
 using Loom.Server.Cli.BugReport;
+using Loom.Server.Cli.Certs;
 using Loom.Server.Cli.Contexts;
 using Loom.Server.Cli.Doctor;
 using Loom.Server.Cli.Following;
@@ -14,6 +16,7 @@ using Loom.Server.Cli.Members;
 using Loom.Server.Cli.Output;
 using Loom.Server.Cli.Recovery;
 using Loom.Server.Cli.Revisions;
+using Loom.Server.Cli.Upkeep;
 
 namespace Loom.Server.Cli;
 
@@ -23,13 +26,20 @@ namespace Loom.Server.Cli;
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     GenerationMode = JsonSourceGenerationMode.Serialization
 )]
+[JsonSerializable(typeof(AccessChangeOutput))]
+[JsonSerializable(typeof(AlarmListOutput))]
+[JsonSerializable(typeof(AlarmOutput))]
 [JsonSerializable(typeof(AuditOutput))]
+[JsonSerializable(typeof(AuthOutput))]
 [JsonSerializable(typeof(AutopilotOutput))]
 [JsonSerializable(typeof(BackupFileOutput))]
 [JsonSerializable(typeof(BackupKeyOutput))]
 [JsonSerializable(typeof(BackupListOutput))]
 [JsonSerializable(typeof(BackupOutput))]
+[JsonSerializable(typeof(CertificateListOutput))]
+[JsonSerializable(typeof(CertificateOutput))]
 [JsonSerializable(typeof(ChangeOutput))]
+[JsonSerializable(typeof(CompactOutput))]
 [JsonSerializable(typeof(ContextListOutput))]
 [JsonSerializable(typeof(ContextOutput))]
 [JsonSerializable(typeof(CountOutput))]
@@ -41,6 +51,8 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(EventOutput))]
 [JsonSerializable(typeof(Explanation))]
 [JsonSerializable(typeof(ExplanationListOutput))]
+[JsonSerializable(typeof(HashListOutput))]
+[JsonSerializable(typeof(HashOutput))]
 [JsonSerializable(typeof(HistoryOutput))]
 [JsonSerializable(typeof(JobBytesOutput))]
 [JsonSerializable(typeof(JobChangeOutput))]
@@ -55,6 +67,7 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(LockOutput))]
 [JsonSerializable(typeof(MemberListOutput))]
 [JsonSerializable(typeof(MemberOutput))]
+[JsonSerializable(typeof(NameOutput))]
 [JsonSerializable(typeof(PairOutput))]
 [JsonSerializable(typeof(PlanOutput))]
 [JsonSerializable(typeof(PutOutput))]
@@ -63,6 +76,8 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(ReportOutput))]
 [JsonSerializable(typeof(RestoreOutput))]
 [JsonSerializable(typeof(RevokeOutput))]
+[JsonSerializable(typeof(RoleListOutput))]
+[JsonSerializable(typeof(RoleOutput))]
 [JsonSerializable(typeof(ScheduleListOutput))]
 [JsonSerializable(typeof(ScheduleOutput))]
 [JsonSerializable(typeof(SettingChangeOutput))]
@@ -70,6 +85,9 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(SettingOutput))]
 [JsonSerializable(typeof(StatusOutput))]
 [JsonSerializable(typeof(TxnOutput))]
+[JsonSerializable(typeof(UserListOutput))]
+[JsonSerializable(typeof(UserOutput))]
 [JsonSerializable(typeof(VerifyOutput))]
+[JsonSerializable(typeof(VersionOutput))]
 [JsonSerializable(typeof(WhyOutput))]
 internal sealed partial class OutputJson : JsonSerializerContext;

@@ -1,16 +1,38 @@
+using System.CommandLine;
+using System.Runtime.InteropServices;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
+using Loom.Server.Cli.Output;
+using Loom.Server.Errors;
 
 namespace Loom.Server.Cli;
 
+internal sealed record VersionOutput(string Version, string EtcdApi, string Runtime) : IJsonOutput;
+
 internal static class VersionText
 {
+    private static string Runtime =>
+        $"{RuntimeInformation.FrameworkDescription}, {RuntimeInformation.RuntimeIdentifier}";
+
+    public static Command Create(CommandLineOptions common) =>
+        common.SetAction(new("version", "Show the version"), (_, session) =>
+        {
+            if (session.Data.IsJson)
+            {
+                session.Data.Json(new VersionOutput(NodeVersion.Text, EtcdVersion.Default.Server, Runtime));
+            }
+            else
+            {
+                Write(session.Context.Output);
+            }
+
+            return Task.FromResult(ExitCode.Ok);
+        });
+
     public static void Write(TextWriter output)
     {
         output.WriteLine($"loom {NodeVersion.Text}");
         output.WriteLine($"etcd API {EtcdVersion.Default.Server}");
-        output.WriteLine(
-            $"{System.Runtime.InteropServices.RuntimeInformation.FrameworkDescription}, {System.Runtime.InteropServices.RuntimeInformation.RuntimeIdentifier}"
-        );
+        output.WriteLine(Runtime);
     }
 }

@@ -16,6 +16,7 @@ internal static partial class OtherVariables
         "ENDPOINTS",
         "CACERT",
         "CERT",
+        "CERTS",
         "KEY",
         "INSECURE_SKIP_TLS_VERIFY",
         "USER",

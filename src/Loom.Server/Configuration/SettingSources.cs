@@ -1,4 +1,5 @@
 using System.Collections;
+using Loom.Server.Certificates;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;
@@ -45,6 +46,11 @@ internal sealed class SettingSources
         if (sources.Find("config-file") is { Text.Length: > 0 } file)
         {
             sources.ReadFile(file.Text, readFile);
+        }
+
+        if (sources.IsGiven("certs"))
+        {
+            sources.ReadCertificateFolder(sources.Text("certs"));
         }
 
         sources.CheckUse();
@@ -208,6 +214,27 @@ internal sealed class SettingSources
             string origin = $"'{name}' in {path}";
             Setting setting = SettingTable.Find(name) ?? Renamed(name, origin) ?? throw Unknown(origin, name, "");
             values.TryAdd(setting.Name, new SettingValue(text, origin));
+        }
+    }
+
+    /// <summary>The folder stands for these settings. One that is given by itself wins.</summary>
+    private void ReadCertificateFolder(string folder)
+    {
+        (string Name, string Text)[] implied =
+        [
+            ("listen-client-urls", Text("listen-client-urls").Replace("http:", "https:", StringComparison.Ordinal)),
+            ("cert-file", CertificateFiles.Certificate(folder, CertificateFiles.ServerPair)),
+            ("key-file", CertificateFiles.Key(folder, CertificateFiles.ServerPair)),
+            ("trusted-ca-file", CertificateFiles.Certificate(folder, CertificateFiles.Ca)),
+            ("client-cert-auth", "true"),
+            ("peer-cert-file", CertificateFiles.Certificate(folder, CertificateFiles.PeerPair)),
+            ("peer-key-file", CertificateFiles.Key(folder, CertificateFiles.PeerPair)),
+            ("peer-trusted-ca-file", CertificateFiles.Certificate(folder, CertificateFiles.PeerCa)),
+            ("peer-client-cert-auth", "true"),
+        ];
+        foreach ((string name, string text) in implied.Where(setting => !IsGiven(setting.Name)))
+        {
+            values[name] = new SettingValue(text, "the folder of --certs");
         }
     }
 

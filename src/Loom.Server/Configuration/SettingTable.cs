@@ -113,6 +113,13 @@ internal static class SettingTable
         ),
         // TLS
         new(
+            "certs",
+            Text,
+            Works,
+            "",
+            "this member's folder of loom certs: gives the files for clients and members, and asks both for certificates"
+        ),
+        new(
             "cert-file",
             Text,
             Works,

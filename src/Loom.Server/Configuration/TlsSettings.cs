@@ -62,7 +62,7 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
                 ? true
                 : throw new ConfigurationException(
                     $"--{Name("cert-file")} and --{Name("key-file")} must be given for {secure}, which is https",
-                    $"name the two files, or write http://; for a try: --{Name("auto-tls")}, or loom certs dev"
+                    $"name the two files, or a folder of loom certs init with --certs, or write http://; for a try: --{Name("auto-tls")}"
                 )
         );
 

@@ -23,7 +23,7 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
         view.Event("timing linearizable reads, first without read leases and then with them");
         if (!hasWan)
         {
-            view.Event("for the distances of real datacenters, run: loom demo --wan 20,40,80");
+            view.Event("for the distances of real datacenters, run: loom demo --wan 20ms,40ms,80ms");
         }
 
         DemoNode[] voters = [.. cluster.Nodes.Where(node => !node.IsStandby)];

@@ -36,7 +36,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         view.Event($"watch it in a browser: {page.Url} (a member in {page.Datacenter})");
         if (options.Seconds < LeisurelySeconds)
         {
-            view.Event($"for more time to watch, run: loom demo --seconds {LeisurelySeconds}");
+            view.Event($"for more time to watch, run: loom demo --for {LeisurelySeconds}s");
         }
 
         phase = "timing reads";

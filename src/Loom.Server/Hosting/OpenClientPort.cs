@@ -36,7 +36,7 @@ internal static class OpenClientPort
         string[] open = hasUsers ? [] : OpenUrls(urls, tls);
         return open.Length == 0
             ? null
-            : $"any program that reaches {string.Join(" or ", open)} can read and change all keys. Add users (etcdctl user add root, then etcdctl auth enable), "
+            : $"any program that reaches {string.Join(" or ", open)} can read and change all keys. Add users (loom auth enable), "
                 + "or ask for certificates (https:// with --cert-file, --key-file, --client-cert-auth and --trusted-ca-file), or listen on 127.0.0.1 only";
     }
 

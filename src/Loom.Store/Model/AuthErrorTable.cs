@@ -17,19 +17,19 @@ internal static class AuthErrorTable
             LoomErrorCode.AuthenticationFailed,
             "authentication failed",
             "The user does not exist, or the password is wrong. The response does not say which.",
-            "Check both. Root can set another password: etcdctl --user root user passwd NAME."
+            "Check both. Root can set another password: loom --user root user passwd NAME."
         ),
         new(
             LoomErrorCode.PermissionNotGiven,
             "permission not given",
             "The permission to grant is missing, or its kind is not one of read, write and readwrite.",
-            "Give the permission, for example: etcdctl role grant-permission ROLE readwrite KEY."
+            "Give the permission, for example: loom role grant ROLE readwrite KEY."
         ),
         new(
             LoomErrorCode.InvalidAuthManagement,
             "invalid auth management",
             "While authentication is enabled, the user root must keep its role root: otherwise users could not be changed any more. A permission whose range holds no key is refused, too.",
-            "Disable authentication first (etcdctl --user root auth disable), or give a range whose end is above its start."
+            "Disable authentication first (loom --user root auth disable), or give a range whose end is above its start."
         ),
         new(
             LoomErrorCode.AuthRevisionOld,
@@ -41,13 +41,13 @@ internal static class AuthErrorTable
             LoomErrorCode.RootUserMissing,
             "no root user",
             "There is no user named root, who can change users afterwards.",
-            "Add it: etcdctl user add root."
+            "Add it: loom user add root."
         ),
         new(
             LoomErrorCode.RootRoleMissing,
             "root has no root role",
             "The user root does not have the role root, so users could not be changed afterwards.",
-            "Give it the role: etcdctl user grant-role root root."
+            "Give it the role: loom user grant root root."
         ),
         new(
             LoomErrorCode.UserExists,
@@ -59,7 +59,7 @@ internal static class AuthErrorTable
             LoomErrorCode.UserNotFound,
             "user not found",
             "There is no user of this name.",
-            "See the users with: etcdctl user list."
+            "See the users with: loom user list."
         ),
         new(
             LoomErrorCode.RoleExists,
@@ -71,31 +71,31 @@ internal static class AuthErrorTable
             LoomErrorCode.RoleNotFound,
             "role not found",
             "There is no role of this name.",
-            "See the roles with: etcdctl role list."
+            "See the roles with: loom role list."
         ),
         new(
             LoomErrorCode.RoleNotGranted,
             "role not granted",
             "The user does not have this role.",
-            "See the user's roles with: etcdctl user get NAME."
+            "See the user's roles with: loom user show NAME."
         ),
         new(
             LoomErrorCode.PermissionNotGranted,
             "permission not granted",
             "The role has no permission on exactly this range.",
-            "See its permissions with: etcdctl role get ROLE; then give the range as it is shown there."
+            "See its permissions with: loom role show ROLE; then give the range as it is shown there."
         ),
         new(
             LoomErrorCode.AuthNotEnabled,
             "authentication not enabled",
             "Authentication is not enabled, so there are no tokens.",
-            "Call without a login, or enable it: etcdctl auth enable."
+            "Call without a login, or enable it: loom auth enable."
         ),
         new(
             LoomErrorCode.PermissionDenied,
             "permission denied",
             "The user's roles do not permit this. Only root may manage or examine the cluster. A transaction needs the permissions of both its branches. To get the previous pair, the user needs read permission. To attach a key to a lease, or to revoke it, the user needs write permission on all its keys.",
-            "See what the user may do with: etcdctl --user root user get NAME --detail. Root can grant more."
+            "See what the user may do with: loom --user root user show NAME. Root can grant more."
         ),
         new(
             LoomErrorCode.InvalidToken,
@@ -107,7 +107,7 @@ internal static class AuthErrorTable
             LoomErrorCode.NoPasswordUser,
             "no-password user",
             "The user was added without a password and cannot log in with one.",
-            "Log in as another user; or delete it and add it with a password: etcdctl user add NAME:PASSWORD."
+            "Log in as another user; or delete it and add it with a password: loom user add NAME:PASSWORD."
         ),
         new(
             LoomErrorCode.TooMuchAuth,

@@ -126,7 +126,7 @@ internal static class ErrorTable
             LoomErrorCode.Corruption,
             "corruption",
             "A file is damaged. Loom does not use damaged data. A member of a cluster copies the data from the others when it can.",
-            "Do what the message says. If other members are down, start them first, then this one. Delete no data directory while a quorum is missing: it may hold the only copy. If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md. A single member needs a backup: loom restore FILE."
+            "Do what the message says. If other members are down, start them first, then this one. Delete no data directory while a quorum is missing: it may hold the only copy. If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md. A single member needs a backup: loom backup restore FILE."
         ),
         new(
             LoomErrorCode.NotLeader,
@@ -144,13 +144,13 @@ internal static class ErrorTable
             LoomErrorCode.NoSpace,
             "no space",
             "The data has reached its quota, the alarm NOSPACE is active, or too many members are short of disk. Puts are refused. Deletes, compactions and reads still work.",
-            "See the cause with: loom status. At the quota, delete keys, then: etcdctl compaction REVISION; or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync). On a full disk, free space. An alarm that a call raised stays until: etcdctl alarm disarm."
+            "See the cause with: loom status. At the quota, delete keys, then: loom compact --all; or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync). On a full disk, free space. An alarm that a call raised stays until: loom alarm disarm."
         ),
         new(
             LoomErrorCode.CorruptAlarm,
             "corrupt cluster",
             "The alarm CORRUPT is active: the members' data differs, and no majority agrees. Every write is refused. Reads still work.",
-            "Compare the members with: etcdctl endpoint hashkv --cluster. One at a time, delete the data directory of a wrong member and start it again. Then: etcdctl alarm disarm."
+            "Compare the members with: loom member hash. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm."
         ),
         new(
             LoomErrorCode.TargetExists,

@@ -140,7 +140,7 @@ internal static class NodeErrors
     public static LoomException QuotaReached(long bytes, long cost, long quota) =>
         new(
             LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (etcdctl compaction REVISION); or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
+            $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (loom compact --all); or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
     public static LoomException NoRoomForJobs(long bytes, long quota) =>

@@ -53,26 +53,26 @@ internal sealed class AdviceTests
         Ctl("user", "add", "ann:pa");
         Ctl("user", "add", "bob", "--no-password");
         Ctl("put", "b", "1");
-        Assert.That(Advice.Of(1057), Does.Contain("etcdctl user add root"));
+        Assert.That(Advice.Of(1057), Does.Contain("loom user add root"));
         Interop.Run("etcdctl", ["--endpoints", node.Endpoint, "user", "add", "root", "--interactive=false"], "pr\n");
-        await Advice.FollowAsync(Advice.Of(1058), "etcdctl user grant-role root root", node.Endpoint);
-        await Advice.FollowAsync(Advice.Of(1065), "etcdctl auth enable", node.Endpoint);
+        await Advice.FollowAsync(Advice.Of(1058), "loom user grant root root", node.Endpoint);
+        await Advice.FollowAsync(Advice.Of(1065), "loom auth enable", node.Endpoint);
 
         Assert.That(await RefusedAsync("LOOM1050", "get", "b"), Does.Contain("--user NAME:PASSWORD"));
         Assert.That((await LoomAsync("--user", "root:pr", "get", "b")).Output, Is.EqualTo("b\t1\n"));
 
         await RefusedAsync("LOOM1066", "--user", "ann:pa", "get", "b");
-        Assert.That(
-            await FollowAsRootAsync(Advice.Of(1066), "etcdctl --user root user get NAME --detail", ("NAME", "ann")),
-            Does.Contain("User: ann")
-        );
-        Assert.That(Advice.Of(1054), Does.Contain("etcdctl role grant-permission ROLE readwrite KEY"));
-        Ctl("--user", "root:pr", "role", "grant-permission", "r", "readwrite", "b");
         Ctl("--user", "root:pr", "user", "grant-role", "ann", "r");
+        Assert.That(
+            await FollowAsRootAsync(Advice.Of(1066), "loom --user root user show NAME", ("NAME", "ann")),
+            Is.EqualTo("r\tnone\t\n")
+        );
+        Assert.That(Advice.Of(1054), Does.Contain("loom role grant ROLE readwrite KEY"));
+        Ctl("--user", "root:pr", "role", "grant-permission", "r", "readwrite", "b");
         Assert.That((await LoomAsync("--user", "ann:pa", "get", "b")).Output, Is.EqualTo("b\t1\n"));
 
         await RefusedAsync("LOOM1053", "--user", "ann:forgotten", "get", "b");
-        Assert.That(Advice.Of(1053), Does.Contain("etcdctl --user root user passwd NAME"));
+        Assert.That(Advice.Of(1053), Does.Contain("loom --user root user passwd NAME"));
         Interop.Run(
             "etcdctl",
             ["--endpoints", node.Endpoint, "--user", "root:pr", "user", "passwd", "ann", "--interactive=false"],
@@ -80,16 +80,13 @@ internal sealed class AdviceTests
         );
         Assert.That((await LoomAsync("--user", "ann:new", "get", "b")).Output, Is.EqualTo("b\t1\n"));
 
-        Assert.That(
-            Advice.Of(1068),
-            Does.Contain("delete it and add it with a password: etcdctl user add NAME:PASSWORD")
-        );
+        Assert.That(Advice.Of(1068), Does.Contain("delete it and add it with a password: loom user add NAME:PASSWORD"));
         Ctl("--user", "root:pr", "user", "delete", "bob");
         Ctl("--user", "root:pr", "user", "add", "bob:pb");
         await RefusedAsync("LOOM1066", "--user", "bob:pb", "get", "b");
 
         Assert.That(Fails("--user", "root:pr", "user", "delete", "root"), Does.Contain("invalid auth management"));
-        await FollowAsRootAsync(Advice.Of(1055), "etcdctl --user root auth disable");
+        await FollowAsRootAsync(Advice.Of(1055), "loom --user root auth disable");
         Ctl("user", "delete", "root");
 
         async Task<string> FollowAsRootAsync(string message, string command, params (string, string)[] names)
@@ -115,17 +112,17 @@ internal sealed class AdviceTests
             "it says so once"
         );
         Assert.That(
-            await Advice.FollowAsync(refused, "etcdctl endpoint hashkv", node.Endpoint),
-            Does.StartWith(node.Endpoint + ", ")
+            await Advice.FollowAsync(refused, "loom member hash", node.Endpoint),
+            Does.Match("^[^\t]+\t2\t-?[0-9]+\t[0-9a-f]{8}\n$")
         );
-        await Advice.FollowAsync(refused, "etcdctl alarm disarm", node.Endpoint);
+        await Advice.FollowAsync(refused, "loom alarm disarm", node.Endpoint);
         Assert.That((await LoomAsync("put", "a", "2")).Code, Is.Zero);
 
         await node.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, new MemberId(0x1001));
-        Assert.That(await RefusedAsync("LOOM1023", "put", "a", "3"), Does.Contain("etcdctl alarm disarm"));
+        Assert.That(await RefusedAsync("LOOM1023", "put", "a", "3"), Does.Contain("loom alarm disarm"));
         string status = (await LoomAsync("status")).Output;
         Assert.That(status, Does.Contain("A call raised it"));
-        await Advice.FollowAsync(status, "etcdctl alarm disarm", node.Endpoint);
+        await Advice.FollowAsync(status, "loom alarm disarm", node.Endpoint);
         Assert.That((await LoomAsync("put", "a", "3")).Code, Is.Zero);
     }
 

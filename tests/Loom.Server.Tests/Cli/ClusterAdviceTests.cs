@@ -40,12 +40,15 @@ internal sealed class ClusterAdviceTests
         );
         cluster.Start(1);
         await PutAsync();
+        CommandRun compared = await LoomAsync("member", "hash");
+        Assert.That(compared.Code, Is.EqualTo(ExitCode.Warning), compared.Output);
+        Assert.That(compared.Output, Does.Match($"{ServedCluster.Name(2)}.*cannot be reached"));
 
         // "Delete the data directory of a wrong member and start it again": here while writes are stopped.
         Assert.That(
             Advice.Of(1024),
             Does.Contain("One at a time, delete the data directory of a wrong member and start it again")
-                .And.Contain("etcdctl endpoint hashkv --cluster")
+                .And.Contain("loom member hash")
         );
         cluster.Start(2);
         await cluster.ReadyAsync();
@@ -71,7 +74,8 @@ internal sealed class ClusterAdviceTests
             .Run("etcdctl", ["--endpoints", cluster.Endpoint(0), "endpoint", "hashkv", "--cluster"])
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.That(hashes.Select(line => line.Split(", ")[1]).Distinct().Count(), Is.EqualTo(1));
-        await Advice.FollowAsync(Advice.Of(1024), "etcdctl alarm disarm", cluster.Endpoint(0));
+        await Wait.UntilAsync(() => LoomAsync("member", "hash"), run => run.Code == 0, run => run.Output);
+        await Advice.FollowAsync(Advice.Of(1024), "loom alarm disarm", cluster.Endpoint(0));
         await PutAsync();
 
         Task<CommandRun> LoomAsync(params string[] arguments) =>
@@ -162,7 +166,7 @@ internal sealed class ClusterAdviceTests
             Assert.That(verify.Code, Is.EqualTo(1));
             Assert.That(verify.Output, Does.Contain("Restore a backup"));
 
-            Assert.That(Advice.Of(1020), Does.Contain("loom restore FILE"));
+            Assert.That(Advice.Of(1020), Does.Contain("loom backup restore FILE"));
             Directory.Move(data, data + ".old");
             CommandRun restore = await CommandRun.OfAsync("restore", backup, "--name", "one", "--data-dir", data);
             Assert.That(restore.Code, Is.Zero, restore.Error);

@@ -109,7 +109,7 @@ internal sealed partial class RecoverCommandTests
             string line = recovered
                 .Error.Split('\n')
                 .Single(l => l.StartsWith($"note: for {name}, ", StringComparison.Ordinal));
-            string command = line[line.IndexOf("loom restore", StringComparison.Ordinal)..];
+            string command = line[line.IndexOf("loom backup restore", StringComparison.Ordinal)..];
             await RunAsync(command, ("south1-new.backup", NewOf("south1") + ".backup"), ("NEW", NewOf(name)));
         }
 

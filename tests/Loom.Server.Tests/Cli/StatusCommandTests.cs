@@ -64,6 +64,10 @@ internal sealed class StatusCommandTests
                 () => CommandRun.OfAsync("autopilot", "--endpoints", endpoint),
                 run => (run.Code, run.Output) == (0, "Nothing to do: every voter is heard.\n")
             );
+            _ = await Wait.UntilAsync(
+                () => CommandRun.OfAsync("status", "-o", "json", "--endpoints", endpoint),
+                run => run.Output.Contains("\"autopilot\":\"Nothing to do", StringComparison.Ordinal)
+            );
         }
     }
 

@@ -14,6 +14,7 @@ internal sealed class FlagsPageTests
 {
     private static readonly string[] Ours =
     [
+        "certs",
         "datacenter",
         "enable-dashboard",
         "placement-goal",
@@ -57,7 +58,7 @@ internal sealed class FlagsPageTests
         );
         text.Append(
             c,
-            $"Durations have a unit: `100ms`, `5s`, `1h30m`. As in etcd, a number without a unit is milliseconds for {Flags(SettingKind.Milliseconds)}, and seconds for {Flags(SettingKind.Seconds)}.\n\n"
+            $"Durations have a unit: `100ms`, `5s`, `1h30m`, `7d`. As in etcd, a number without a unit is milliseconds for {Flags(SettingKind.Milliseconds)}, and seconds for {Flags(SettingKind.Seconds)}.\n\n"
         );
         text.Append("| flag | default | allowed | what it does |\n|---|---|---|---|\n");
         foreach (Setting setting in SettingTable.All.Where(s => s.Use == SettingUse.Works))

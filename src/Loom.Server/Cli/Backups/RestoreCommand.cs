@@ -6,7 +6,7 @@ using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom restore FILE</c>: the data directory of a member of a new cluster.</summary>
+/// <summary><c>loom backup restore FILE</c>: the data directory of a member of a new cluster.</summary>
 internal static class RestoreCommand
 {
     public static Command Create(CommandLineOptions common)
@@ -23,7 +23,11 @@ internal static class RestoreCommand
             Description =
                 "raise the revision by this much, and count all older ones as compacted; 0 keeps revision and history",
         };
-        Option<bool> compacted = new("--mark-compacted") { Description = "etcd's: implied by a raised revision" };
+        Option<bool> compacted = new("--mark-compacted")
+        {
+            Description = "etcd's: implied by a raised revision",
+            Hidden = true,
+        };
         Option<bool> dryRun = new("--dry-run")
         {
             Description = "verify FILE and the options, say what would be done, and do nothing",

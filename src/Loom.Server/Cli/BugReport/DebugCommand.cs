@@ -25,7 +25,7 @@ internal static class DebugCommand
             Description = "the archive to write [loom-debug-TIME.tar.gz]",
         };
         Option<bool> force = new("--force") { Description = "replace the file if it exists" };
-        Option<string> wait = DoctorCommand.WaitOption(UsualWait);
+        DurationOption wait = DoctorCommand.WaitOption(UsualWait);
         Command collect = new(
             "collect",
             "Write one archive for a bug report, without keys, values or secrets; exit code 9 if no member gave facts"
@@ -45,12 +45,7 @@ internal static class DebugCommand
             string[] stopped = [.. (parsed.GetValue(directories) ?? []).Select(Existing).Distinct()];
             RequireFree(path, parsed.GetValue(force), stopped);
             ReportArchive archive = new(now);
-            bool hasMembers = await FillAsync(
-                archive,
-                session,
-                stopped,
-                DoctorCommand.ReadWait(parsed.GetValue(wait)!)
-            );
+            bool hasMembers = await FillAsync(archive, session, stopped, wait.Read(parsed));
             return await LocalFiles.RunAsync(() =>
             {
                 archive.Save(path, parsed.GetValue(force));

@@ -1,3 +1,4 @@
+using Loom.Server.Certificates;
 using Loom.Server.Cli.Client;
 
 namespace Loom.Server.Cli.Contexts;
@@ -30,6 +31,19 @@ internal sealed record Connection
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
             .Select(one => NodeClient.Address(one, (Cacert ?? Cert) is not null || InsecureSkipTlsVerify == true))
             .Select(url => url.TrimEnd('/'));
+
+    /// <summary>This source, with the files of a client's folder of <c>loom certs</c> where it is silent.</summary>
+    public Connection OverFolder(string? folder) =>
+        folder is null
+            ? this
+            : Over(
+                new()
+                {
+                    Cacert = CertificateFiles.Certificate(folder, CertificateFiles.Ca),
+                    Cert = CertificateFiles.Certificate(folder, CertificateFiles.ClientPair),
+                    Key = Cert is null ? CertificateFiles.Key(folder, CertificateFiles.ClientPair) : null,
+                }
+            );
 
     /// <summary>This source, with a weaker one where it is silent.</summary>
     public Connection Over(Connection weaker) =>

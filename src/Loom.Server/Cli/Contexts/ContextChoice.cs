@@ -72,6 +72,6 @@ internal static class ContextChoice
             InsecureSkipTlsVerify = SettingSources.ParseBoolean(Of("INSECURE_SKIP_TLS_VERIFY") ?? ""),
             User = Of("USER"),
             Password = Of("PASSWORD"),
-        };
+        }.OverFolder(Text(environment["LOOM_CERTS"]));
     }
 }

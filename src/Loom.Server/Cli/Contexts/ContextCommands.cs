@@ -41,11 +41,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     {
         Argument<string> name = new("name") { Description = "letters, digits, and . _ -" };
         Option<bool> force = new("--force") { Description = "replace a context of that name" };
-        Command command = new("add", "Save --endpoints, --cacert, --cert, --key and --user under a name")
-        {
-            name,
-            force,
-        };
+        Command command = new("add", "Save --endpoints, the certificates and --user under a name") { name, force };
         return common.SetAction(command, async (parsed, session) =>
         {
             string added = Checked(parsed.GetValue(name)!);

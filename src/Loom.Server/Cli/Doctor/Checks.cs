@@ -192,7 +192,7 @@ internal static class Checks
         "quota-reached",
         "The quota is reached",
         "The alarm NOSPACE is active, or the data has the size of the quota. Puts are refused.",
-        "Delete keys and run: etcdctl compaction REVISION. Or raise the quota: loom config set quota SIZE. An alarm that a call raised needs: etcdctl alarm disarm."
+        "Delete keys and run: loom compact --all. Or raise the quota: loom config set quota SIZE. An alarm that a call raised needs: loom alarm disarm."
     );
 
     public static readonly Check QuotaNear = Add(
@@ -206,7 +206,7 @@ internal static class Checks
         "history-large",
         "History is most of the data",
         "The data takes 64 MiB or more, more than half of its versions are history, and no member compacts by itself. Each version takes memory and disk on every member.",
-        "Let the cluster compact by itself: loom config set history 1h. To drop history now, run: etcdctl compaction REVISION."
+        "Let the cluster compact by itself: loom config set history 1h. To drop history now, run: loom compact --all."
     );
 
     public static readonly Check MemoryLow = Add(
@@ -255,7 +255,7 @@ internal static class Checks
         "client-port-open",
         "Any program can read and change all keys",
         "Other machines reach the client port. Users are not enabled, and the port asks for no certificate.",
-        "Add users: etcdctl user add root, then etcdctl auth enable. Or ask for client certificates, or listen on 127.0.0.1 only."
+        "Add users: loom auth enable. Or ask for client certificates, or listen on 127.0.0.1 only."
     );
 
     public static readonly Check PeerPortOpen = Add(

@@ -10,7 +10,7 @@ internal static class DoctorCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Option<string> wait = WaitOption(DoctorRpc.UsualWait);
+        DurationOption wait = WaitOption(DoctorRpc.UsualWait);
         Option<string[]> ignore = new("--ignore")
         {
             HelpName = "code,...",
@@ -24,7 +24,7 @@ internal static class DoctorCommand
         return common.SetAction(command, async (parsed, session) =>
         {
             Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
-            using DoctorClient doctor = new(session, ReadWait(parsed.GetValue(wait)!));
+            using DoctorClient doctor = new(session, wait.Read(parsed));
             Observations seen = await doctor.ObserveAsync();
             DoctorReport report = new(seen, [.. Diagnosis.Of(seen).Where(found => !ignored.Contains(found.Check))]);
             report.Write(session.Data);
@@ -32,18 +32,12 @@ internal static class DoctorCommand
         });
     }
 
-    public static Option<string> WaitOption(TimeSpan usual) =>
-        new("--wait")
+    public static DurationOption WaitOption(TimeSpan usual) =>
+        new("--wait", "how long an endpoint or a member may take to respond, 100ms to 15s", GoDuration.Write(usual))
         {
-            HelpName = "duration",
-            DefaultValueFactory = _ => GoDuration.Write(usual),
-            Description = "how long an endpoint or a member may take to respond, 100ms to 15s",
+            Least = DoctorRpc.ShortestWait,
+            Most = DoctorRpc.LongestWait,
         };
-
-    public static TimeSpan ReadWait(string text) =>
-        GoDuration.Parse(text) is { } wait && wait >= DoctorRpc.ShortestWait && wait <= DoctorRpc.LongestWait
-            ? wait
-            : throw CommandException.Usage($"--wait is '{text}'", "write a duration from 100ms to 15s, such as 5s");
 
     private static Check[] Ignored(string[] lists) =>
         [

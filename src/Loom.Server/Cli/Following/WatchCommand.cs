@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Output;
@@ -20,11 +21,11 @@ internal sealed class WatchCommand
     private readonly Option<long?> revision = new("--rev") { Description = "begin with the changes of this revision" };
     private readonly Option<bool> previous = new("--prev-kv") { Description = "show the value before each change" };
     private readonly Option<long?> count = new("--count") { Description = "end after this many events" };
-    private readonly Option<string?> retryFor = new("--reconnect-for")
-    {
-        HelpName = "duration",
-        Description = "how long to look for another member when the watch breaks [5m]",
-    };
+    private readonly DurationOption retryFor = new(
+        "--reconnect-for",
+        "how long to look for another member when the watch breaks",
+        GoDuration.Write(ClusterClient.DefaultRetryFor)
+    );
 
     public static Command Create(CommandLineOptions common)
     {
@@ -49,11 +50,7 @@ internal sealed class WatchCommand
             PrevKv = parsed.GetValue(previous),
         };
         await using ClusterClient members = new(session.Client);
-        await using EventFeed feed = new(members, request)
-        {
-            RetryFor = OptionValues.Duration(parsed, retryFor) ?? ClusterClient.DefaultRetryFor,
-            Note = session.Note,
-        };
+        await using EventFeed feed = new(members, request) { RetryFor = retryFor.Read(parsed), Note = session.Note };
 
         // Only a command needs them. Else a signal ends the process, even while it waits for a reader of its output.
         using Signals signals = new(session, isWanted: program is not null);

@@ -58,9 +58,9 @@ internal static class SpaceLines
         alarm.Kind switch
         {
             "NOSPACE" when !alarm.Automatic =>
-                "puts are refused. A call raised it, and it stays until: etcdctl alarm disarm",
+                "puts are refused. A call raised it, and it stays until: loom alarm disarm",
             "NOSPACE" =>
-                "puts are refused. Delete keys, then: etcdctl compaction REVISION; or raise the quota: loom config set quota SIZE",
+                "puts are refused. Delete keys, then: loom compact --all; or raise the quota: loom config set quota SIZE",
             "CORRUPT" => "every write is refused; see what to do with: loom explain LOOM1024",
             "LOWDISK" => "its disk is nearly full; free space there",
             _ => "unknown to this version of loom",

@@ -166,6 +166,15 @@ internal static class StatusCommand
             session.Data.Line(observers);
         }
 
+        if (
+            session.Data.Mode == OutputMode.Table
+            && survey.Leader is { Autopilot: { Length: > 0 } autopilot }
+            && autopilot != Raft.Topology.AutopilotAdvice.Idle.Reason
+        )
+        {
+            session.Data.Line($"autopilot: {autopilot}");
+        }
+
         if (UpgradeLine.Of(newest, survey.Responses) is { } upgrade)
         {
             session.Data.Line(upgrade);
@@ -220,7 +229,8 @@ internal static class StatusCommand
             newest.ReadLeaseMilliseconds,
             survey.Responses.Sum(own => own.Observers),
             newest.Alarms.Select(alarm => new AlarmOutput(alarm.Kind, $"{alarm.MemberId:x}", NameOf(alarm.MemberId))),
-            members
+            members,
+            DataWriter.NullIfEmpty(survey.Leader?.Autopilot ?? "")
         );
     }
 

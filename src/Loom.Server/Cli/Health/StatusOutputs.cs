@@ -20,14 +20,15 @@ internal sealed record StatusOutput(
     long ReadLeaseMilliseconds,
     int Observers,
     IEnumerable<AlarmOutput> Alarms,
-    IEnumerable<MemberStatusOutput> Members
+    IEnumerable<MemberStatusOutput> Members,
+    string? Autopilot
 ) : IJsonOutput;
 
 internal sealed record AlarmOutput(
     string Kind,
     string MemberId,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Member
-);
+) : IJsonOutput;
 
 /// <summary>A member that was not reached lacks what only the member itself knows.</summary>
 internal sealed record MemberStatusOutput(

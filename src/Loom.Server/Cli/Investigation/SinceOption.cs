@@ -11,13 +11,19 @@ internal static class SinceOption
 
     private static readonly string[] Formats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd"];
 
-    /// <summary>Microseconds since 1970. A time without a zone is in UTC, like the output.</summary>
+    /// <summary>Microseconds since 1970.</summary>
     public static long Parse(string text)
     {
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
+        return UnixMicros.Of(now - Age(text, now));
+    }
+
+    /// <summary>How long ago that was. A time without a zone is in UTC, like the output.</summary>
+    public static TimeSpan Age(string text, DateTimeOffset now)
+    {
         if (GoDuration.Parse(text, longest: now.ToUnixTimeMilliseconds()) is { } duration)
         {
-            return UnixMicros.Of(now - duration);
+            return duration;
         }
 
         return DateTimeOffset.TryParseExact(
@@ -27,7 +33,7 @@ internal static class SinceOption
             DateTimeStyles.AssumeUniversal,
             out DateTimeOffset time
         )
-            ? UnixMicros.Of(time)
+            ? now - time
             : throw CommandException.Usage($"--since is '{text}'", "write " + Help);
     }
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
-using Loom.Raft.Options;
 using Loom.Server.Errors;
 using Loom.Store;
 
@@ -13,12 +12,13 @@ internal static class WhyCommand
     {
         Option<int> limit = new("--limit")
         {
-            Description = $"How many writes to explain, at most {SlowWrites.MaxCount}",
+            Description = $"how many writes to explain, at most {SlowWrites.MaxCount}",
             DefaultValueFactory = _ => 3,
         };
         Option<string> since = new("--since")
         {
-            Description = "How far to look back, such as 10m; at most 1h",
+            HelpName = "time",
+            Description = SinceOption.Help + "; at most 1h ago",
             DefaultValueFactory = _ => "1h",
         };
         Command command = new("why", "Explain the slowest writes of the last hour, and say what to do")
@@ -42,7 +42,7 @@ internal static class WhyCommand
             WhyText.Write(session.Data, slow.Writes);
             if (slow.Writes.Count == 0)
             {
-                session.Note($"No write of the last {period} is known. A member forgets its writes when it restarts.");
+                session.Note("No write of that time is known. A member forgets its writes when it restarts.");
             }
 
             foreach (string problem in slow.Problems)
@@ -61,7 +61,8 @@ internal static class WhyCommand
             throw CommandException.Usage($"--limit is {limit}", $"write a number from 1 to {SlowWrites.MaxCount}");
         }
 
-        return GoDuration.Parse(since) is { } within && within > TimeSpan.Zero && within <= SlowWrites.MaxAge
+        TimeSpan within = SinceOption.Age(since, TimeProvider.System.GetUtcNow());
+        return within > TimeSpan.Zero && within <= SlowWrites.MaxAge
             ? new SlowestWritesRequest { Limit = limit, WithinSeconds = (int)Math.Ceiling(within.TotalSeconds) }
             : throw CommandException.Usage(
                 $"--since is '{since}'",

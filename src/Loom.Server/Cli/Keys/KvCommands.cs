@@ -42,19 +42,17 @@ internal static class KvCommands
             Description = "only the value's bytes",
             Aliases = { "--print-value-only" },
         };
-        Option<string?> maxAge = new("--max-age")
-        {
-            HelpName = "duration",
-            Description =
-                "accept a result that is at most this old, such as 5s; the member then seldom asks the leader",
-        };
+        DurationOption maxAge = new(
+            "--max-age",
+            "accept a result that is at most this old, such as 5s; the member then seldom asks the leader"
+        );
         Command command = new("get", "Get a key or a range; exit code 3 when a single key does not exist");
         options.AddTo(command);
         command.AddOptions(maxAge, valueOnly);
         return common.SetAction(command, async (parsed, session) =>
         {
             RangeRequest request = options.Request(parsed);
-            TimeSpan? age = OptionValues.Duration(parsed, maxAge);
+            TimeSpan? age = maxAge.ReadIfGiven(parsed);
             if (age is not null && parsed.GetResult(options.Consistency) is { Implicit: false })
             {
                 throw CommandException.Usage("--max-age and --consistency exclude each other", "leave one out");

@@ -26,7 +26,7 @@ internal static class LeaseCommands
 
     private static Command Grant(CommandLineOptions common)
     {
-        Argument<string> time = new("ttl") { Description = "its time to live: seconds, or a duration such as 5m" };
+        Argument<string> time = new("ttl") { Description = "its time to live: a duration such as 60s or 5m" };
         Command command = new("grant", "Grant a lease, and show its id") { time };
         return common.SetAction(command, async (parsed, session) =>
         {

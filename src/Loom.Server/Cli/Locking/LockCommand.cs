@@ -11,16 +11,15 @@ internal static class LockCommand
         Argument<string> name = new("name") { Description = "the lock; etcdctl lock and LoomLock share its queue" };
         Option<string> time = new("--ttl")
         {
-            HelpName = "seconds",
-            DefaultValueFactory = _ => "10",
+            HelpName = "duration",
+            DefaultValueFactory = _ => "10s",
             Description = "how long the lock outlives a holder that has failed",
         };
-        Option<string?> wait = new("--wait")
-        {
-            HelpName = "duration",
-            Description = "give up with exit code 75 if the lock is not free within this time [no limit]",
-        };
-        Option<bool> noWait = new("--no-wait") { Description = "give up with exit code 75 if the lock is not free" };
+        DurationOption wait = new(
+            "--wait",
+            "give up with exit code 75 if the lock is not free within this time; 0: at once [no limit]"
+        );
+        Option<bool> noWait = new("--no-wait") { Hidden = true };
         Command command = new("lock", "Run a command while holding a lock; exit code 76 when the lock is lost")
         {
             name,
@@ -34,7 +33,7 @@ internal static class LockCommand
         return common.SetAction(command, async (parsed, session) =>
         {
             (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 1, "loom lock NAME -- COMMAND");
-            TimeSpan? timeout = OptionValues.Duration(parsed, wait);
+            TimeSpan? timeout = wait.ReadIfGiven(parsed);
             if (own[0].Length == 0)
             {
                 throw CommandException.Usage("the name of the lock is empty", "write a name such as deploy");

@@ -5,7 +5,7 @@ using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Members;
 
-/// <summary><c>loom autopilot</c>: what the leader does now for what may be lost, and why.</summary>
+/// <summary><c>loom autopilot</c>: the line of <c>loom status</c> about votes, which older scripts ask for.</summary>
 internal static class AutopilotCommand
 {
     public static Command Create(CommandLineOptions common)

@@ -29,6 +29,7 @@ internal static class MemberCommands
             Update(common),
             MemberWait.Create(common),
             LeadershipCommand.Create(common),
+            Upkeep.HashCommand.Create(common),
         };
 
     private static Command List(CommandLineOptions common)

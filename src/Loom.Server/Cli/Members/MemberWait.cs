@@ -23,7 +23,7 @@ internal sealed class MemberWait(CommandSession session, string name)
     public static Command Create(CommandLineOptions common)
     {
         Argument<string> member = new("member") { Description = "name or id" };
-        Option<string?> limit = new("--for") { HelpName = "duration", Description = "how long to wait at most [1h]" };
+        DurationOption limit = new("--for", "how long to wait at most", GoDuration.Write(DefaultLimit));
         Command command = new("wait", "Wait until a member has caught up; exit code 9 if it does not in time")
         {
             member,
@@ -31,9 +31,7 @@ internal sealed class MemberWait(CommandSession session, string name)
         };
         return common.SetAction(command, async (parsed, session) =>
         {
-            ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!).RunAsync(
-                OptionValues.Duration(parsed, limit) ?? DefaultLimit
-            );
+            ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!).RunAsync(limit.Read(parsed));
             MemberTable.Write(session.Data, [ready]);
             return ExitCode.Ok;
         });

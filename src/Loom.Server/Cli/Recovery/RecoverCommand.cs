@@ -165,7 +165,7 @@ internal sealed class RecoverCommand
         foreach (Member other in made.Members.Members.Where(one => one.Name != made.Name))
         {
             session.Note(
-                $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{same}"
+                $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom backup restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{same}"
             );
         }
 

@@ -1,0 +1,157 @@
+using System.Security.Cryptography.X509Certificates;
+using static Loom.Server.Certificates.CertificateFiles;
+
+namespace Loom.Server.Certificates;
+
+/// <summary>
+/// The folder of <c>loom certs</c>: two CAs with their keys, and a folder for each member and client.
+/// <code>
+/// ca.crt  ca.key  peer-ca.crt  peer-ca.key
+/// east1/  ca.crt  server.crt  server.key  peer-ca.crt  peer.crt  peer.key
+/// root/   ca.crt  client.crt  client.key
+/// </code>
+/// No key is ever replaced. So a renewal is one rename of a file, and a node never sees half a pair.
+/// </summary>
+internal sealed class AuthorityFolder : IDisposable
+{
+    /// <summary>A CA outlives the certificates that it signs first by this much.</summary>
+    private static readonly TimeSpan AuthorityMargin = TimeSpan.FromDays(3650);
+
+    private static readonly string[] Loopback = ["localhost", "127.0.0.1", "::1"];
+
+    private readonly string path;
+    private readonly Dictionary<string, Issuer> issuers = [];
+
+    /// <summary>Reads the keys when it first signs.</summary>
+    public AuthorityFolder(string path) => this.path = path;
+
+    /// <summary>The names of the members and clients.</summary>
+    public IReadOnlyList<string> Names =>
+        [
+            .. Directory
+                .EnumerateDirectories(path)
+                .Select(folder => Path.GetFileName(folder))
+                .Where(name => name[0] != '.' && PairsOf(name).Any())
+                .Order(StringComparer.Ordinal),
+        ];
+
+    /// <summary>All or nothing.</summary>
+    /// <exception cref="IOException">The folder holds something already, or cannot be written.</exception>
+    public static void Create(string path, IEnumerable<CertificateHolder> holders, TimeSpan validity) =>
+        PairFiles.CreateFolder(path, folder =>
+        {
+            foreach ((string pair, string name) in new[] { (Ca, "Loom CA"), (PeerCa, "Loom CA of members") })
+            {
+                using Issuer issuer = Issuer.New(name, validity + AuthorityMargin);
+                PairFiles.Write(issuer.Pair, Certificate(folder, pair), Key(folder, pair));
+            }
+
+            using AuthorityFolder authority = new(folder);
+            foreach (CertificateHolder holder in holders)
+            {
+                authority.Add(holder, validity);
+            }
+        });
+
+    /// <summary>All or nothing.</summary>
+    /// <exception cref="IOException">Its folder exists, or cannot be written.</exception>
+    public void Add(CertificateHolder holder, TimeSpan validity) =>
+        PairFiles.CreateFolder(Path.Combine(path, holder.Name), folder =>
+        {
+            foreach (string pair in holder.Hosts.Count > 0 ? (string[])[ServerPair, PeerPair] : [ClientPair])
+            {
+                IssuedPair issued = IssuerOf(pair).Issue(holder.Name, HostsOf(pair, holder), UseOf(pair), validity);
+                PairFiles.Write(issued, Certificate(folder, pair), Key(folder, pair));
+                CopyAuthority(pair, folder);
+            }
+        });
+
+    /// <summary>New certificates for the keys that the holder has. Without hosts, a member keeps its own.</summary>
+    public void Renew(CertificateHolder holder, TimeSpan validity)
+    {
+        string folder = Path.Combine(path, holder.Name);
+        List<(string Pair, string Text)> renewed = [];
+        foreach (string pair in PairsOf(holder.Name))
+        {
+            using X509Certificate2 old = X509CertificateLoader.LoadCertificateFromFile(Certificate(folder, pair));
+            IEnumerable<string> hosts = holder.Hosts.Count > 0 ? HostsOf(pair, holder) : Issuer.HostsOf(old);
+            string key = File.ReadAllText(Key(folder, pair));
+            renewed.Add((pair, IssuerOf(pair).Renew(holder.Name, key, hosts, UseOf(pair), validity)));
+        }
+
+        foreach ((string pair, string text) in renewed)
+        {
+            CopyAuthority(pair, folder);
+            PairFiles.Replace(Certificate(folder, pair), text);
+        }
+    }
+
+    /// <summary>
+    /// Extends each CA that would end before a certificate that it signs now. Its name and key stay, so the old and the
+    /// new certificate of the CA vouch for the same holders.
+    /// </summary>
+    /// <returns>Whether one was extended.</returns>
+    public bool Extend(TimeSpan validity)
+    {
+        bool any = false;
+        foreach (string name in (string[])[Ca, PeerCa])
+        {
+            using Issuer issuer = Open(name);
+            if (issuer.Expires < DateTimeOffset.UtcNow + validity)
+            {
+                // The file may hold further CAs while one takes over from another.
+                string file = Certificate(path, name);
+                X509Certificate2Collection all = [];
+                all.ImportFromPemFile(file);
+                IEnumerable<string> others = all.Skip(1).Select(other => other.ExportCertificatePem() + "\n");
+                PairFiles.Replace(file, issuer.Extend(validity + AuthorityMargin) + string.Concat(others));
+                any = true;
+            }
+        }
+
+        return any;
+    }
+
+    /// <summary>Which of server, peer and client the holder has.</summary>
+    public IEnumerable<string> PairsOf(string name) =>
+        ((string[])[ServerPair, PeerPair, ClientPair]).Where(pair =>
+            File.Exists(Certificate(Path.Combine(path, name), pair))
+        );
+
+    public void Dispose()
+    {
+        foreach (Issuer issuer in issuers.Values)
+        {
+            issuer.Dispose();
+        }
+    }
+
+    // A member proves with its peer certificate where it stands, so that one names no host that all machines have.
+    private static IEnumerable<string> HostsOf(string pair, CertificateHolder holder) =>
+        pair == ServerPair ? [.. holder.Hosts, .. Loopback] : holder.Hosts;
+
+    private static CertificateUse UseOf(string pair) =>
+        pair switch
+        {
+            ServerPair => CertificateUse.Server,
+            ClientPair => CertificateUse.Client,
+            _ => CertificateUse.Server | CertificateUse.Client,
+        };
+
+    private static string AuthorityOf(string pair) => pair == PeerPair ? PeerCa : Ca;
+
+    private void CopyAuthority(string pair, string folder) =>
+        PairFiles.Replace(
+            Certificate(folder, AuthorityOf(pair)),
+            File.ReadAllText(Certificate(path, AuthorityOf(pair)))
+        );
+
+    private Issuer IssuerOf(string pair)
+    {
+        string name = AuthorityOf(pair);
+        return issuers.TryGetValue(name, out Issuer? open) ? open : issuers[name] = Open(name);
+    }
+
+    private Issuer Open(string name) =>
+        Issuer.Open(new IssuedPair(File.ReadAllText(Certificate(path, name)), File.ReadAllText(Key(path, name))));
+}
