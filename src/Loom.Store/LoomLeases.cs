@@ -72,14 +72,14 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     )
     {
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-        _ = machine.Serving;
+        _ = machine.ServingKeys;
         long now = access.Replica.ClusterTime;
         (Lease? found, ImmutableSortedSet<ReadOnlyMemory<byte>> attached, AuthState then, long at) = machine.ReadLeases(
             (leases, revision) =>
                 (
                     leases.TryFind(id, out Lease lease) ? lease : (Lease?)null,
                     leases.KeysOf(id),
-                    machine.Serving.Auth.State,
+                    machine.ServingKeys.Auth.State,
                     revision
                 )
         );
@@ -107,13 +107,13 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
     public async ValueTask<LeaseList> ListAsync(CancellationToken cancellationToken = default)
     {
         await access.WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-        _ = machine.Serving;
+        _ = machine.ServingKeys;
 
         // The list is of one moment, and read while the applier goes on. Then the leases are checked one by one, by the
         // keys that each has at that time, and the lock is released after each.
         access.RequireUser();
         (AllLeases all, long revision) = machine.ReadLeases(static (leases, revision) => (leases.All(), revision));
-        access.Require(machine.Serving.Auth.State, (auth, user) =>
+        access.Require(machine.ServingKeys.Auth.State, (auth, user) =>
             user.IsRoot || MayReadKeys(all, user.RangesIn(auth)) ? 0 : LoomErrorCode.PermissionDenied
         );
         return new LeaseList(new Revision(revision), [.. all.InOrder.Select(static lease => lease.Id)]);
@@ -130,7 +130,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
         return Exists(id)
             ? await renewals.RenewAsync("", id, cancellationToken).ConfigureAwait(false)
-            : new LeaseRenewal(new Revision(machine.Serving.Revision), id, TimeSpan.Zero);
+            : new LeaseRenewal(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
     }
 
     /// <summary>A random, positive id: no other caller draws the same one.</summary>

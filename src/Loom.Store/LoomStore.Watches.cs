@@ -27,7 +27,7 @@ public sealed partial class LoomStore
         }
 
         // What comes after the call belongs to it, whenever its reader begins to read.
-        long now = Replica.Machine.Serving.Revision;
+        long now = Replica.Machine.ServingKeys.Revision;
         return ReadAsync(
             query.From.Number > 0 ? query : query with { From = new Revision(now + 1) },
             cancellationToken
@@ -45,7 +45,7 @@ public sealed partial class LoomStore
         caller.ThrowIfClosed();
         return new LoomWatchStream(
             machine.Watches,
-            () => _ = machine.Serving,
+            () => _ = machine.ServingKeys,
             caller.Trusts ? null : new CallerWatches(caller)
         );
     }

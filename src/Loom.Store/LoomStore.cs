@@ -81,6 +81,8 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     /// <summary>What all callers share.</summary>
     internal StoreReplica Replica => Access.Replica;
 
+    internal LoomImport Import => new(Access);
+
     object IStorePart.Shared => Replica;
 
     bool IStoreView.IsView => !Access.Trusts;

@@ -82,6 +82,7 @@ internal static class LoomStoreFactory
                 ClusterToken = () => node.ClusterToken,
             };
             new DashboardRpcHandlers(replica, metrics.Times, metrics.Reads).Register(node.Rpc);
+            LoomImport.Register(node.Rpc);
             replica.Inspector = new MemberInspector(
                 node,
                 copy,

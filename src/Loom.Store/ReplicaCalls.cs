@@ -19,6 +19,12 @@ internal static class ReplicaCalls
     /// <inheritdoc cref="LoomStore.For"/>
     public static ILoomStore For(this ILoomReplica store, Replica.ClientWrite write) => ((LoomStore)store).For(write);
 
+    public static LoomImport Import(this ILoomReplica store) => ((LoomStore)store).Import;
+
+    /// <summary>An import runs on the replica of an open store.</summary>
+    public static bool IsImporting(this ILoomReplica store) =>
+        store is LoomStore own && own.Replica.Machine.Current.Import is not null;
+
     /// <summary>Opens a session for a known user's client, and returns its id.</summary>
     public static async ValueTask<long> OpenSessionAsync(this ILoomReplica store, ReadOnlyMemory<byte> secret)
     {

@@ -1,6 +1,7 @@
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Health;
 
@@ -110,7 +111,7 @@ internal sealed class HealthProbe(ILoomReplica store)
         try
         {
             await store.ConfirmAsync(deadline.Token);
-            return null;
+            return store.IsImporting() ? NodeErrors.ImportRuns : null;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {

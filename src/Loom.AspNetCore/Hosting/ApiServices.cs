@@ -61,6 +61,7 @@ internal static class ApiServices
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();
+        services.AddSingleton<ImportService>();
         services.AddSingleton<ClusterStatusService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DataService>(provider, store()));
         services.AddSingleton<GrpcHealthService>();
@@ -89,6 +90,7 @@ internal static class ApiServices
         routes.MapGrpcService<AuthService>();
         routes.MapGrpcService<EventsService>();
         routes.MapGrpcService<AuditService>();
+        routes.MapGrpcService<ImportService>();
         routes.MapGrpcService<ClusterStatusService>();
         routes.MapGrpcService<DataService>();
         routes.MapGrpcService<GrpcHealthService>();

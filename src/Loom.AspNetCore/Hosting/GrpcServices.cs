@@ -25,6 +25,7 @@ internal static class GrpcServices
         Wire.Auth.Descriptor,
         Admin.Protos.Events.Descriptor,
         Admin.Protos.Audit.Descriptor,
+        Admin.Protos.Import.Descriptor,
         Admin.Protos.Cluster.Descriptor,
         Client.Protos.Data.Descriptor,
         Health.Protos.Health.Descriptor,

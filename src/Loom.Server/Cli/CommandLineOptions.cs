@@ -147,9 +147,8 @@ internal sealed class CommandLineOptions
     public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
         ContextChoice.Resolve(Flags(parsed), parsed.GetValue(named), context.Environment);
 
-    private NodeClient Connect(ParseResult parsed, TimeSpan limit, CancellationToken cancellationToken)
+    public static NodeClient Connect(Connection to, CommandContext context, TimeSpan limit, CancellationToken cancellationToken)
     {
-        Connection to = Resolve(parsed).Connection;
         return new NodeClient(
             NodeClient.ParseEndpoints(to.Endpoints ?? NodeClient.DefaultEndpoint),
             ClientTls.Of(to.Cacert ?? "", to.Cert ?? "", to.Key ?? "", to.InsecureSkipTlsVerify == true),
@@ -181,7 +180,7 @@ internal sealed class CommandLineOptions
         };
         return new CommandSession(
             context,
-            new Lazy<NodeClient>(() => Connect(parsed, limit, cancellationToken)),
+            new Lazy<NodeClient>(() => Connect(Resolve(parsed).Connection, context, limit, cancellationToken)),
             new DataWriter(context.Output, mode, context.IsTerminal),
             parsed.GetValue(quiet),
             cancellationToken

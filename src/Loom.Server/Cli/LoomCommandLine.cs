@@ -108,6 +108,7 @@ internal static class LoomCommandLine
                     MemberCommands.Create(common),
                     ConfigCommands.Create(common),
                     PlanCommand.Create(common),
+                    Importing.ImportCommand.Create(common),
                     WhyCommand.Create(common),
                     Hidden(AutopilotCommand.Create(common)),
                     EventsCommand.Create(common),

@@ -54,6 +54,7 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(HashListOutput))]
 [JsonSerializable(typeof(HashOutput))]
 [JsonSerializable(typeof(HistoryOutput))]
+[JsonSerializable(typeof(Importing.ImportOutput))]
 [JsonSerializable(typeof(JobBytesOutput))]
 [JsonSerializable(typeof(JobChangeOutput))]
 [JsonSerializable(typeof(JobListOutput))]

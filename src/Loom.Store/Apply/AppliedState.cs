@@ -34,7 +34,7 @@ internal sealed class AppliedState
         auth = new PublishedAuth(users, Revision);
         content = from.Content;
         Leases = from.Leases;
-        staged = new StagedView(from.Index, from.Records.WriterReads, Leases);
+        staged = new StagedView(from.Index, from.Records.WriterReads, Leases) { Import = from.Header.State.Import };
         Generation = new(from.Index, from.Records, from.Header.State, content.Sums) { IsAwaited = isAwaited };
     }
 
@@ -62,7 +62,7 @@ internal sealed class AppliedState
         new(
             Generation.Index.LiveKeys,
             content.Sums,
-            new MachineState(Revision, compactRevision, alarms, Leases.All(), auth.State, epoch)
+            new MachineState(Revision, compactRevision, alarms, Leases.All(), auth.State, epoch) { Import = staged.Import }
         );
 
     public ApplyResult Apply(in CommittedEntry entry)
@@ -94,6 +94,9 @@ internal sealed class AppliedState
     public void Publish()
     {
         Debug.Assert(compactRevision <= Revision, "compacted ≤ current (L9)");
+
+        // Readers are refused before they can see a part of an import, and until they can see all of it (I1).
+        Generation.Import = staged.Import ?? Generation.Import;
 #if LOOM_MUTATIONS
         if (!Raft.Diagnostics.Mutations.On("R3-torn-publish"))
 #endif
@@ -104,6 +107,8 @@ internal sealed class AppliedState
         {
             Generation.PublishCompaction(compactRevision);
         }
+
+        Generation.Import = staged.Import;
     }
 
     private Decision Decide(in CommittedEntry entry)
@@ -129,7 +134,14 @@ internal sealed class AppliedState
         foreach (ref readonly Change change in batch.Span)
         {
             Install(change, index);
-            Leases.Write(change.Key, change.Lease);
+            if (batch.SetsImport)
+            {
+                Leases.WriteImported(change.Key, change.Lease);
+            }
+            else
+            {
+                Leases.Write(change.Key, change.Lease);
+            }
         }
 
         foreach (ref readonly LeaseChange change in batch.Leases)
@@ -153,6 +165,7 @@ internal sealed class AppliedState
         }
 
         alarms = batch.Alarms ?? alarms;
+        staged.Import = batch.SetsImport ? batch.Import : staged.Import;
         if (batch.Auth is { } changed)
         {
             auth = new PublishedAuth(changed, Revision);
@@ -184,7 +197,11 @@ internal sealed class AppliedState
             transient.Add(change.At.Main, old.Mark.Bytes + Generation.Records.RecordOverheadBytes);
         }
 
-        if (change.IsTombstone)
+        if (change.IsTombstone && staged.Batch.SetsImport)
+        {
+            keys.AddTombstone(change.Key.Span, change.At, mark);
+        }
+        else if (change.IsTombstone)
         {
             keys.Delete(change.Key.Span, change.At, mark);
         }

@@ -44,6 +44,13 @@ internal sealed class BatchHash
             hash.Append(auth.Encode());
         }
 
+        if (batch.Import is { } import)
+        {
+            Span<byte> place = stackalloc byte[ImportState.EncodedBytes];
+            import.Encode(place);
+            hash.Append(place);
+        }
+
         if (batch.Leases.Length > 0)
         {
             Span<byte> place = stackalloc byte[25];

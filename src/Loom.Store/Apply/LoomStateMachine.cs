@@ -68,6 +68,9 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
                 : state,
         };
 
+    /// <summary>What readers of keys and leases take: <see cref="Serving"/>, unless an import runs (I1).</summary>
+    public StateGeneration ServingKeys => Serving is { Import: null } whole ? whole : throw NodeErrors.Importing();
+
     /// <summary>
     /// This member has no state yet (S4). What is here only holds the place of a state that is to come, or belongs to
     /// no cluster.
@@ -171,7 +174,7 @@ internal sealed class LoomStateMachine : IReplicatedStateMachine, ILeaseKeys, ID
             for (int i = 0; i < entries.Length; i++)
             {
                 results[i] = applied.Apply(entries[i]);
-                Watches.Recent.Stage(applied.Batch.Span);
+                Watches.Recent.Stage(applied.Batch.SetsImport ? [] : applied.Batch.Span);
                 Audit?.Add(entries[i], applied.Command, applied.Batch);
                 foreach (TokenUse use in applied.Batch.Tokens)
                 {

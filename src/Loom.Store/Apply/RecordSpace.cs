@@ -19,7 +19,7 @@ internal static class RecordSpace
         CommandWriter.KindOf(payload) switch
         {
             CommandKind.Put => payload.Length + PerRecord,
-            CommandKind.Transaction or CommandKind.LargeTransaction => (long)PerByteOfTransaction * payload.Length,
+            CommandKind.Transaction or CommandKind.LargeTransaction or CommandKind.ImportRecords => (long)PerByteOfTransaction * payload.Length,
             CommandKind.Delete
             or CommandKind.Compact
             or CommandKind.LeaseGrant
@@ -37,6 +37,9 @@ internal static class RecordSpace
             or CommandKind.RolePermission
             or CommandKind.Authenticate
             or CommandKind.AuditNote
+            or CommandKind.ImportBegin
+            or CommandKind.ImportLeases
+            or CommandKind.ImportFinish
             or CommandKind.TokenUse => 0,
 
             // Damaged, or of a newer version: it writes no record, because it is refused when it is decoded.

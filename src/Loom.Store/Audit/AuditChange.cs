@@ -18,7 +18,7 @@ internal readonly record struct AuditChange(
     (string Name, string Text)[] Details
 )
 {
-    /// <summary>Null: the command changed nothing, or it only keeps leases or tokens alive.</summary>
+    /// <summary>Null: the command changed nothing, only keeps leases or tokens alive, or is in the middle of an import.</summary>
     public static AuditChange? Of(Command command, WriteBatch batch)
     {
         if (command is AuditNoteCommand note)
@@ -35,8 +35,9 @@ internal readonly record struct AuditChange(
             !batch.Span.IsEmpty
             || !batch.Leases.IsEmpty
             || batch.Tokens.Count > 0
+            || batch.SetsImport
             || batch is not { CompactTo: null, Alarms: null, Auth: null };
-        if (!changes || command is LeaseRenewCommand or TokenUseCommand)
+        if (!changes || command is LeaseRenewCommand or TokenUseCommand or ImportRecords or ImportLeases)
         {
             return null;
         }
@@ -64,6 +65,7 @@ internal readonly record struct AuditChange(
                 or AuditNoteCommand.Backup
         || operation.StartsWith("user-", StringComparison.Ordinal)
         || operation.StartsWith("role-", StringComparison.Ordinal)
+        || operation.StartsWith("import-", StringComparison.Ordinal)
         || operation.StartsWith("auth-", StringComparison.Ordinal);
 
     /// <summary>All members and settings, and not the difference: a restarted member does not know those before.</summary>
@@ -109,6 +111,8 @@ internal readonly record struct AuditChange(
             ),
             AuthSwitchCommand auth => (auth.Enables ? "auth-enable" : "auth-disable", []),
             AuthenticateCommand => ("login", []),
+            ImportBegin begin => ("import-begin", [("source", begin.Source.ToString("x", CultureInfo.InvariantCulture))]),
+            ImportFinish => ("import-finish", []),
             UserAddCommand add => ("user-add", [("user", add.Name)]),
             UserDeleteCommand delete => ("user-delete", [("user", delete.Name)]),
             UserPasswordCommand password => ("user-password", [("user", password.Name)]),

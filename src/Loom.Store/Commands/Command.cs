@@ -39,6 +39,11 @@ internal enum CommandKind : byte
     OwnedLeaseGrant = 21,
 
     AuditNote = 22,
+
+    ImportBegin = 23,
+    ImportRecords = 24,
+    ImportLeases = 25,
+    ImportFinish = 26,
 }
 
 /// <summary>One write, as the log carries it.</summary>

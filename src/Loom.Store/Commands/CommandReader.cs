@@ -88,6 +88,8 @@ internal static class CommandReader
                 return new LeaseExpireCommand(reader.ReadInt64(), ReadLeases(ref reader));
             case (int)CommandKind.Alarm:
                 return ReadAlarm(ref reader);
+            case >= (int)CommandKind.ImportBegin and <= (int)CommandKind.ImportFinish:
+                return ImportStepCodec.Read(ref reader, (CommandKind)kind);
             default:
                 return AuthCommandCodec.Read(ref reader, kind)
                     ?? throw new CommandFormatException(

@@ -80,6 +80,7 @@ internal static class CommandWriter
             LeaseRenewCommand => CommandKind.LeaseRenew,
             LeaseExpireCommand => CommandKind.LeaseExpire,
             AlarmCommand => CommandKind.Alarm,
+            ImportStep step => ImportStepCodec.KindOf(step),
             _ => AuthCommandCodec.KindOf(command),
         };
 
@@ -123,6 +124,9 @@ internal static class CommandWriter
                 writer.Write((byte)alarm.Alarm.Kind);
                 writer.Write(alarm.Alarm.Member.Value);
                 break;
+            case ImportStep step:
+                ImportStepCodec.Write(ref writer, step);
+                break;
             default:
                 AuthCommandCodec.Write(ref writer, command);
                 break;
@@ -149,7 +153,7 @@ internal static class CommandWriter
     }
 
     private static int EstimateBytes(Command command) =>
-        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40 : 256;
+        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40 : command is ImportRecords step ? ImportStepCodec.EstimateBytes(step) : 256;
 
     private static void Write(ref MessagePackWriter writer, IReadOnlyList<long> leases)
     {

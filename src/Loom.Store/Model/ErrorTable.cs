@@ -161,7 +161,7 @@ internal static class ErrorTable
         new(
             LoomErrorCode.StateAwaited,
             "no data yet",
-            "This member has no data yet. It is waiting for its cluster to form, or copying data from another member.",
+            "This member has no data yet. It is waiting for its cluster to form, or copying data from another member. Or an import from etcd has not finished.",
             "Ask another member until then; loom status shows which ones respond."
         ),
         new(
@@ -266,6 +266,12 @@ internal static class ErrorTable
             "index not built",
             "An index was added to a map that has records, and it does not agree with them yet.",
             "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
+        ),
+        new(
+            LoomErrorCode.ImportRefused,
+            "import refused",
+            "The cluster has other data, or a later run of loom import has taken over, or the source's history is not consistent.",
+            "Import into a new cluster, from one source."
         ),
     ];
 

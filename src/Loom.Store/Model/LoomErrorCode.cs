@@ -217,4 +217,7 @@ public enum LoomErrorCode
 
     /// <summary>An index was added to a map that has records, and no rebuild has ended since.</summary>
     IndexNotBuilt = 1094,
+
+    /// <summary>A step of <c>loom import</c> does not fit what the cluster holds. Nothing of that step was applied.</summary>
+    ImportRefused = 1100,
 }

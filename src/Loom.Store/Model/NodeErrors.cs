@@ -6,6 +6,9 @@ namespace Loom.Store.Model;
 /// <summary>Faults of the node → exceptions of the store: code, cause, outcome, fix, in that order.</summary>
 internal static class NodeErrors
 {
+    public const string ImportRuns =
+        "An import from etcd has not finished, so the cluster serves no reads, writes or backups. Finish it with loom import; a running etcd needs --switch.";
+
     /// <summary>
     /// A caller that cancelled gets the exception that .NET callers expect; of a write it says that the outcome is
     /// unknown.
@@ -192,6 +195,8 @@ internal static class NodeErrors
             LoomErrorCode.TargetExists,
             $"{path} exists already. Nothing was changed. Choose another name, or move it away."
         );
+
+    public static LoomException Importing() => new(LoomErrorCode.StateAwaited, ImportRuns);
 
     public static LoomException Condemned() =>
         new(

@@ -4,6 +4,7 @@ namespace Loom.Store.Mvcc;
 internal sealed class ContentLoader
 {
     private readonly List<(long Expiry, RecordMark Mark)> expiring = [];
+    private readonly List<KeyVersion> newestTombstones = [];
     private ContentSums sums;
 
     /// <summary>What was added so far.</summary>
@@ -17,7 +18,11 @@ internal sealed class ContentLoader
             sums = sums.With(versions[i].Mark);
             long main = versions[i].At.Main;
             long next = i + 1 < versions.Length ? versions[i + 1].At.Main : long.MaxValue;
-            if (versions[i].IsDeleted)
+            if (versions[i].IsDeleted && next == long.MaxValue)
+            {
+                AddLastTombstone(versions[i]);
+            }
+            else if (versions[i].IsDeleted)
             {
                 expiring.Add((Math.Min(next, main + 1), versions[i].Mark));
             }
@@ -29,5 +34,23 @@ internal sealed class ContentLoader
     }
 
     /// <summary>The content, to be kept up by the applier from here on.</summary>
-    public StateContent Complete() => StateContent.Load(sums, expiring);
+    public StateContent Complete() => StateContent.Load(sums, expiring, newestTombstones);
+
+    private void AddLastTombstone(in KeyVersion version)
+    {
+        long newest = newestTombstones.Count == 0 ? version.At.Main : newestTombstones[0].At.Main;
+        if (version.At.Main < newest)
+        {
+            expiring.Add((version.At.Main + 1, version.Mark));
+            return;
+        }
+
+        if (version.At.Main > newest)
+        {
+            expiring.AddRange(newestTombstones.Select(older => (newest + 1, older.Mark)));
+            newestTombstones.Clear();
+        }
+
+        newestTombstones.Add(version);
+    }
 }

@@ -69,16 +69,19 @@ internal static class HistoryHash
         return ~crc;
     }
 
-    private static void Append(ref uint crc, RecordKey at, ReadOnlyMemory<byte> record)
+    private static void Append(ref uint crc, RecordKey at, ReadOnlyMemory<byte> record) =>
+        Append(ref crc, at, RecordCodec.Read(at, record), RecordCodec.IsTombstone(record.Span));
+
+    /// <summary>Adds one record to a sum.</summary>
+    public static void Append(ref uint crc, RecordKey at, KeyValue pair, bool tombstone)
     {
         Span<byte> header = stackalloc byte[18];
-        bool tombstone = RecordCodec.IsTombstone(record.Span);
         BinaryPrimitives.WriteInt64BigEndian(header, at.Main);
         header[8] = (byte)'_';
         BinaryPrimitives.WriteInt64BigEndian(header[9..], at.Sub);
         header[17] = (byte)'t';
         crc = Crc32C.Append(crc, header[..(tombstone ? 18 : 17)]);
-        AppendPair(ref crc, RecordCodec.Read(at, record), tombstone);
+        AppendPair(ref crc, pair, tombstone);
     }
 
     /// <summary>

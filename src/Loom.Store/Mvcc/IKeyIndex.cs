@@ -65,6 +65,9 @@ internal interface IKeyIndex
     /// <summary>Writer: adds a tombstone. The key is live.</summary>
     void Delete(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark = default);
 
+    /// <summary>Writer: as <see cref="Delete"/>, but an import may lack the put before it, which was compacted.</summary>
+    void AddTombstone(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark);
+
     /// <summary>Writer: shows everything added so far to readers.</summary>
     void Publish();
 

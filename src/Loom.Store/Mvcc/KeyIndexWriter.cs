@@ -44,8 +44,15 @@ internal sealed partial class KeyIndex
             create > 0 && create <= at.Main && version > 0,
             "a live version has a create revision and a version"
         );
-        Advance(at);
-        KeyChange change = new(at, isDeleted: false);
+        Add(key, new(at, isDeleted: false), create, version, mark);
+    }
+
+    public void AddTombstone(ReadOnlySpan<byte> key, RecordKey at, RecordMark mark) =>
+        Add(key, new(at, isDeleted: true), 0, 0, mark);
+
+    private void Add(ReadOnlySpan<byte> key, KeyChange change, long create, long version, RecordMark mark)
+    {
+        Advance(change.At);
         if (Descend(key))
         {
             Change(change, create, version, mark);
@@ -201,11 +208,12 @@ internal sealed partial class KeyIndex
         }
     }
 
-    /// <summary>Inserts a new live key at the path, splitting what is full.</summary>
+    /// <summary>Inserts a new key at the path, splitting what is full.</summary>
     private void InsertIntoLeaf(int entry, ulong key, byte print)
     {
         OwnPath();
-        AddToSums(1, 0);
+        bool isDeleted = entries[entry].Head.IsDeleted;
+        AddToSums(isDeleted ? 0 : 1, isDeleted ? 1 : 0);
         if (pathPosition == 0)
         {
             LowerFirstKeys(key);

@@ -31,9 +31,9 @@ internal sealed class StateContent
 
     /// <summary>
     /// A state that was loaded: its sums, and what later compactions drop of it, in any order
-    /// (<see cref="ContentLoader"/>).
+    /// (<see cref="ContentLoader"/>). The tombstones of its newest deletion come apart: an import may go on in that revision.
     /// </summary>
-    public static StateContent Load(ContentSums sums, List<(long Expiry, RecordMark Mark)> expiring)
+    public static StateContent Load(ContentSums sums, List<(long Expiry, RecordMark Mark)> expiring, List<KeyVersion> newestTombstones)
     {
         StateContent content = new() { Sums = sums };
         expiring.Sort(static (a, b) => a.Expiry.CompareTo(b.Expiry));
@@ -42,6 +42,8 @@ internal sealed class StateContent
             content.replaced.Add(expiry, mark);
         }
 
+        content.fresh.AddRange(newestTombstones.Select(version => (version.At, version.Mark, false)));
+        content.fresh.Sort(BySub);
         return content;
     }
 
@@ -64,8 +66,12 @@ internal sealed class StateContent
     }
 
     /// <summary>The state is compacted at a revision that is not above the newest one.</summary>
-    public void Compact(long revision) =>
+    public void Compact(long revision)
+    {
+        // An import may raise the revision without a record, and a loaded state may have newer revisions.
+        Settle(revision);
         Sums = Sums.Without(replaced.Take(revision)).Without(tombstones.Take(revision));
+    }
 
     private void Replace(in KeyHead old, long by)
     {
@@ -84,7 +90,7 @@ internal sealed class StateContent
 
     private void Settle(long revision)
     {
-        if (fresh.Count == 0 || fresh[0].At.Main == revision)
+        if (fresh.Count == 0 || fresh[0].At.Main >= revision)
         {
             return;
         }

@@ -27,7 +27,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
     {
         while (true)
         {
-            StateGeneration state = machine.Serving;
+            StateGeneration state = machine.ServingKeys;
             ReadView view = state.View;
             try
             {
@@ -67,7 +67,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
     {
         while (true)
         {
-            StateGeneration state = machine.Serving;
+            StateGeneration state = machine.ServingKeys;
             ReadView view = state.View;
             result = null;
             LoomErrorCode refusal = RangeRule.CheckRevision(query.Revision.Number, view);
@@ -106,7 +106,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
     {
         while (true)
         {
-            StateGeneration state = machine.Serving;
+            StateGeneration state = machine.ServingKeys;
             ReadView view = state.View;
             long oldest = Oldest(transaction, view.Revision);
             try
@@ -161,6 +161,8 @@ internal sealed class LocalReads(LoomStateMachine machine)
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
+
+            // Also during an import, which proves itself by the hash.
             StateGeneration state = machine.Serving;
             ReadView view = state.View;
             LoomErrorCode refusal = RangeRule.CheckRevision(revision, view);
@@ -207,7 +209,7 @@ internal sealed class LocalReads(LoomStateMachine machine)
     {
         while (true)
         {
-            StateGeneration state = machine.Serving;
+            StateGeneration state = machine.ServingKeys;
             ReadView view = state.View;
             try
             {

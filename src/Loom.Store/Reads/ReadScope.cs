@@ -98,7 +98,7 @@ internal readonly struct ReadScope
                 : AllKeys,
             LeaseGrantCommand or LeaseRenewCommand or LeaseExpireCommand { Ids.Count: 0 } or AuditNoteCommand => [],
             LeaseRevokeCommand or LeaseExpireCommand or CompactCommand or AlarmCommand => AllKeys,
-            AuthCommand or AuthenticateCommand or TokenUseCommand => AllKeys,
+            AuthCommand or AuthenticateCommand or TokenUseCommand or ImportStep => AllKeys,
             _ => throw new ArgumentException($"unknown command {command}", nameof(command)),
         };
 

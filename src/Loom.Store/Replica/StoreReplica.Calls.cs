@@ -77,7 +77,7 @@ internal sealed partial class StoreReplica
         long cost = SpaceCost.Of(command);
         long reserve =
             command is TransactionCommand { Transaction: var own } && JobKeyForm.AddsBacklog(own) ? JobReserveBytes : 0;
-        return (cost == 0 || HasSpace(cost + reserve)) && AlarmRule.Stops(Machine.Current.Alarms, command) == 0
+        return (cost == 0 || HasSpace(cost + reserve)) && Stops(command) == 0
             ? ProposeCheckedAsync(command, write, cancellationToken)
             : ProposeIfAdmittedAsync(command, write, cost, reserve, cancellationToken);
     }
@@ -96,15 +96,15 @@ internal sealed partial class StoreReplica
             await RequireSpaceAsync(cost, reserve).ConfigureAwait(false);
         }
 
-        if (AlarmRule.Stops(Machine.Current.Alarms, command) != 0)
+        if (Stops(command) != 0)
         {
             // It may have been disarmed where the caller comes from: asked through the quorum, which costs the log
             // nothing, the response is as good as that of an entry.
             await WaitAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
-            LoomErrorCode stop = AlarmRule.Stops(Machine.Current.Alarms, command);
+            LoomErrorCode stop = Stops(command);
             if (stop != 0)
             {
-                throw Refusals.ToException(stop);
+                throw stop == LoomErrorCode.StateAwaited ? NodeErrors.Importing() : Refusals.ToException(stop);
             }
         }
 
@@ -188,7 +188,7 @@ internal sealed partial class StoreReplica
     public async ValueTask<RaftSnapshot> CaptureAsync(CancellationToken cancellationToken)
     {
         // A state that was found to differ is no backup (S5), nor is one that is still to come (S4).
-        _ = Machine.Serving;
+        _ = Machine.ServingKeys;
         try
         {
             return await node.CaptureSnapshotAsync(cancellationToken).ConfigureAwait(false);
@@ -220,6 +220,11 @@ internal sealed partial class StoreReplica
             hasCaughtUp = true;
         }
     }
+
+    private LoomErrorCode Stops(Command command) =>
+        AlarmRule.Stops(Machine.Current.Alarms, command) is not 0 and var alarm
+            ? alarm
+            : ImportRule.Stops(Machine.Current.Import, command);
 
     private bool HasSpace(long cost) => maintenance.Refusal is null && maintenance.FitsQuota(cost);
 

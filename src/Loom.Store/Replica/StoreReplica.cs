@@ -219,6 +219,12 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     private IReadOnlyList<string> Warnings()
     {
         IReadOnlyList<string> certificates = Certificates?.Warnings ?? [];
+        if (Machine.Current.Import is not null)
+        {
+            // Backups fail for the same reason.
+            return [.. certificates, NodeErrors.ImportRuns];
+        }
+
         return BackupProblem() is { } problem ? [.. certificates, problem] : certificates;
     }
 

@@ -103,6 +103,7 @@ internal static class Authorization
             or AuthCommand
             or AuthenticateCommand
             or AuditNoteCommand
+            or ImportStep
             or TokenUseCommand => false,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

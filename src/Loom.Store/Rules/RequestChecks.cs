@@ -61,6 +61,7 @@ internal static class RequestChecks
             or LeaseRenewCommand
             or LeaseExpireCommand
             or AuditNoteCommand
+            or ImportStep
             or TokenUseCommand => null,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

@@ -48,6 +48,7 @@ internal ref struct RequestWork(ReadView state)
             or AuthCommand
             or AuthenticateCommand
             or AuditNoteCommand
+            or ImportStep
             or TokenUseCommand => true,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

@@ -18,6 +18,7 @@ internal static class SpaceCost
             PutCommand put => Of(put.Put),
             TransactionCommand transaction => Of(transaction.Transaction),
             LeaseGrantCommand => LeaseBytes,
+            ImportRecords { Records.Count: > 0 } step => ImportStepCodec.EstimateBytes(step),
             DeleteCommand
             or CompactCommand
             or LeaseRevokeCommand
@@ -27,6 +28,7 @@ internal static class SpaceCost
             or AuthCommand
             or AuthenticateCommand
             or AuditNoteCommand
+            or ImportStep
             or TokenUseCommand => 0,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

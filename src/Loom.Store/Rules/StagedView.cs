@@ -28,6 +28,9 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
     /// <summary>Users and roles when the entry comes.</summary>
     public AuthState Auth { get; private set; } = AuthState.Initial;
 
+    /// <summary>The import that runs when the entry comes, or null.</summary>
+    public ImportState? Import { get; set; }
+
     /// <summary>Cluster time of the entry (T5).</summary>
     public long ClusterTime { get; private set; }
 

@@ -19,6 +19,7 @@ internal static class StoreMachine
             ? error.Code
             : Authorization.Check(command, state.Auth, state.Leases);
         refusal = refusal != 0 ? refusal : AlarmRule.Stops(state.Alarms, command);
+        refusal = refusal != 0 ? refusal : ImportRule.Stops(state.Import, command);
         Decision decision =
             refusal != 0
                 ? Decision.Refuse(refusal, state.Batch.BeginRevision)
@@ -44,6 +45,7 @@ internal static class StoreMachine
                         wantsResult ? new Revision(state.Revision) : null
                     ),
                     TokenUseCommand uses => AuthRule.Use(uses, state, wantsResult),
+                    ImportStep step => ImportRule.Decide(step, state),
                     _ => throw new ArgumentOutOfRangeException(nameof(command)),
                 };
         if (decision.Outcome.Code != 0)

@@ -12,7 +12,7 @@ internal readonly record struct LeaseChange(Lease Lease, bool Ends);
 /// <summary>
 /// What one entry changes: staged by the machine, installed by the applier afterwards. Nothing of it is visible before.
 /// Invariant: all changes have main = <see cref="BeginRevision"/> + 1 and subs 0, 1, 2 …; a batch adds exactly one
-/// revision, or none when it changes nothing.
+/// revision, or none when it changes nothing. Only an import brings its own revisions.
 /// </summary>
 internal sealed class WriteBatch
 {
@@ -21,6 +21,7 @@ internal sealed class WriteBatch
 
     // Newest change per key, in key order. Made at the first look-up only: most entries never look.
     private SortedSet<StagedKey>? newest;
+    private long? importedRevision;
 
     /// <summary>The store's revision before the entry.</summary>
     public long BeginRevision { get; private set; }
@@ -39,6 +40,12 @@ internal sealed class WriteBatch
     /// </summary>
     public IReadOnlyList<TokenUse> Tokens { get; private set; } = [];
 
+    /// <summary>The entry is a step of an import. Then <see cref="Import"/> is in force from now on.</summary>
+    public bool SetsImport { get; private set; }
+
+    /// <summary>Null: the import has finished.</summary>
+    public ImportState? Import { get; private set; }
+
     /// <summary>Leases that are granted, renewed or ended. They add no revision.</summary>
     public ReadOnlySpan<LeaseChange> Leases => System.Runtime.InteropServices.CollectionsMarshal.AsSpan(leases);
 
@@ -47,7 +54,7 @@ internal sealed class WriteBatch
     public ReadOnlySpan<Change> Span => System.Runtime.InteropServices.CollectionsMarshal.AsSpan(changes);
 
     /// <summary>The revision after the changes so far.</summary>
-    public long Revision => changes.Count > 0 ? BeginRevision + 1 : BeginRevision;
+    public long Revision => importedRevision ?? (changes.Count > 0 ? BeginRevision + 1 : BeginRevision);
 
     /// <summary>Empties it for the next entry.</summary>
     public void Begin(long revision)
@@ -66,6 +73,7 @@ internal sealed class WriteBatch
         Alarms = null;
         Auth = null;
         Tokens = [];
+        (importedRevision, SetsImport, Import) = (null, false, null);
 
         // One huge delete must not pin its memory for ever.
         if (changes.Capacity > 65_536)
@@ -90,6 +98,11 @@ internal sealed class WriteBatch
     public void SetAuth(AuthState auth) => Auth = auth;
 
     public void SetTokens(IReadOnlyList<TokenUse> tokens) => Tokens = tokens;
+
+    public void SetImport(ImportState? import) => (SetsImport, Import) = (true, import);
+
+    /// <summary>An import says at which revision the store stands after the entry.</summary>
+    public void MoveTo(long revision) => importedRevision = revision;
 
     /// <summary>Newest staged change of a key.</summary>
     public bool TryFind(ReadOnlyMemory<byte> key, out Change change)
@@ -138,7 +151,8 @@ internal sealed class WriteBatch
 
     private RecordKey NextKey() => new(BeginRevision + 1, changes.Count);
 
-    private void Add(in Change change)
+    /// <summary>Its place is above that of every change before it.</summary>
+    public void Add(in Change change)
     {
         changes.Add(change);
         if (newest is not null)

@@ -25,6 +25,7 @@ internal static class WriteResponseSize
             or AuthCommand
             or AuthenticateCommand
             or AuditNoteCommand
+            or ImportStep
             or TokenUseCommand => 0,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };

@@ -107,6 +107,28 @@ internal sealed class AuthState(bool isEnabled, long revision, long enabledRevis
             [.. roles.Where(role => role.Name != name)]
         );
 
+    /// <summary>
+    /// With the users and roles of an import, which replace those of the same names. Authentication is enabled if it is
+    /// in either. Only a root that guards this cluster is not replaced by one that guarded nothing.
+    /// </summary>
+    public AuthState Join(AuthState imported)
+    {
+        long next = Math.Max(Revision, imported.Revision) + 1;
+        IEnumerable<AuthUser> added = imported
+            .Users.Where(user => user.Name != AuthUser.Root || imported.IsEnabled || !IsEnabled)
+            .Select(user => user with { CredentialsRevision = next });
+        return new(
+            IsEnabled || imported.IsEnabled,
+            next,
+            imported.IsEnabled && !IsEnabled ? next : EnabledRevision,
+            Sorted(added.Concat(users).Select(user => user.WithOtherRanges()), static user => user.Name),
+            Sorted(imported.Roles.Concat(roles), static role => role.Name)
+        );
+
+        static T[] Sorted<T>(IEnumerable<T> all, Func<T, string> name) =>
+            [.. all.DistinctBy(name, StringComparer.Ordinal).OrderBy(name, StringComparer.Ordinal)];
+    }
+
     public byte[] Encode() => AuthStateCodec.Encode(this);
 
     private static T[] Set<T>(T[] all, Func<T, string> name, T one) =>

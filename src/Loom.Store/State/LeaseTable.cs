@@ -170,6 +170,25 @@ internal sealed class LeaseTable : ILeaseKeys
     }
 
     /// <summary>
+    /// As <see cref="Write"/>, for a record of an import. History names leases that have ended since. So a lease that
+    /// is not granted yet is here, without an end, exactly while it has keys.
+    /// </summary>
+    public void WriteImported(ReadOnlyMemory<byte> key, long id)
+    {
+        if (id != 0 && !leases.ContainsKey(id))
+        {
+            Set(new Lease(id, Lease.MaxSeconds, long.MaxValue));
+        }
+
+        KeptLease? old = byKey.Count == 0 ? null : byKey.GetValueOrDefault(key);
+        Write(key, id);
+        if (old is { Keys.Count: 0, Lease.Expiry: long.MaxValue })
+        {
+            End(old.Lease.Id);
+        }
+    }
+
+    /// <summary>
     /// Leases whose time is over, the one due longest first: no more than so many, and with no more keys than so many
     /// together; at least one.
     /// </summary>

@@ -12,6 +12,7 @@ namespace Loom.Store.State;
 /// 25 u32 length of the table of alarms | 29 u32 length of the table of leases | 33 the alarms
 /// (<see cref="AlarmTable"/>) | the leases (<see cref="AllLeases"/>) | users and roles (<see cref="AuthStateCodec"/>)
 /// </code>
+/// Format 5 is written only during an import, and ends with the <see cref="ImportState"/>.
 /// Format 3 had no users and roles, and no length of the leases; format 2 had no leases, and the alarms at 25; format 1
 /// had no epoch either, and the alarms at 17. All are read. Little-endian. It has no checksum of its own: whatever
 /// holds it (a checkpoint's file, a snapshot's manifest) is checksummed as a whole before this is read.
@@ -33,6 +34,7 @@ internal sealed record MachineState(
 )
 {
     private const string Part = "The store's state";
+    private const byte FormatWithImport = 5;
     private const byte Format = 4;
     private const byte FormatWithoutAuth = 3;
     private const byte FormatWithoutLeases = 2;
@@ -44,6 +46,9 @@ internal sealed record MachineState(
 
     /// <summary>A store that nothing was written to: revision 1, as in etcd.</summary>
     public static MachineState Initial { get; } = new(1, -1, AlarmTable.Empty, AllLeases.Empty, AuthState.Initial);
+
+    /// <summary>Null: no import runs.</summary>
+    public ImportState? Import { get; init; }
 
     public byte[] Encode()
     {
@@ -57,17 +62,34 @@ internal sealed record MachineState(
         Alarms.Encode(bytes.AsSpan(HeaderBytes));
         Leases.Encode(bytes.AsSpan(HeaderBytes + Alarms.EncodedBytes));
         Auth.Encode().CopyTo(bytes.AsSpan(HeaderBytes + Alarms.EncodedBytes + Leases.EncodedBytes));
+        if (Import is not null)
+        {
+            Array.Resize(ref bytes, bytes.Length + ImportState.EncodedBytes);
+            bytes[0] = FormatWithImport;
+            Import.Encode(bytes.AsSpan(^ImportState.EncodedBytes));
+        }
+
         return bytes;
     }
 
     /// <exception cref="RaftException">CannotOpen: a newer version wrote it. Corruption: it is damaged.</exception>
     public static MachineState Decode(ReadOnlySpan<byte> bytes)
     {
+        if (bytes is [FormatWithImport, ..])
+        {
+            return bytes.Length < HeaderBytes + ImportState.EncodedBytes
+                ? throw Damaged($"{bytes.Length} bytes")
+                : Decode([Format, .. bytes[1..^ImportState.EncodedBytes]]) with
+                {
+                    Import = ImportState.Decode(bytes[^ImportState.EncodedBytes..]),
+                };
+        }
+
         if (
             !bytes.IsEmpty && bytes[0] is not (Format or FormatWithoutAuth or FormatWithoutLeases or FormatWithoutEpoch)
         )
         {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{FormatWithoutEpoch} to {Format}");
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{FormatWithoutEpoch} to {FormatWithImport}");
         }
 
         byte format = bytes.IsEmpty ? Format : bytes[0];

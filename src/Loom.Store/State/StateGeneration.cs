@@ -84,6 +84,13 @@ internal sealed class StateGeneration(IKeyIndex index, IRecordStore records, Mac
         set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>The import that runs, or null. During one, no key is served (I1).</summary>
+    public ImportState? Import
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    } = state.Import;
+
     /// <summary>Known to be wrong (S5): neither read nor handed out.</summary>
     public bool IsCondemned => condemned;
 

@@ -21,6 +21,7 @@ internal static class CommandLabel
             AuthenticateCommand => "login",
             AuditNoteCommand => "audit note",
             TokenUseCommand => "token renewal",
+            ImportStep => "import",
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 
@@ -34,6 +35,7 @@ internal static class CommandLabel
             CompactCommand or LeaseGrantCommand or LeaseRevokeCommand or LeaseRenewCommand or LeaseExpireCommand =>
                 default,
             AlarmCommand or AuthCommand or AuthenticateCommand or AuditNoteCommand or TokenUseCommand => default,
+            ImportStep => default,
             _ => throw new ArgumentOutOfRangeException(nameof(command)),
         };
 

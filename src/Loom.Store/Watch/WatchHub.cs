@@ -74,6 +74,11 @@ internal sealed class WatchHub
     /// <summary>The applier, after the revision was published.</summary>
     public void Publish(long revision)
     {
+        if (State.Import is not null)
+        {
+            EndAll(NodeErrors.Importing);
+        }
+
         Recent.AddStaged();
         if (revision != published)
         {
@@ -107,6 +112,10 @@ internal sealed class WatchHub
             if (isOther)
             {
                 all.EndWith(() => WatchEnds.NewEpoch(next.Epoch, next.CompactRevision));
+            }
+            else if (next.Import is not null)
+            {
+                all.EndWith(NodeErrors.Importing);
             }
         }
 
@@ -354,6 +363,11 @@ internal sealed class WatchHub
         if (state.IsAwaited)
         {
             throw Refusals.ToException(LoomErrorCode.StateAwaited);
+        }
+
+        if (state.Import is not null)
+        {
+            throw NodeErrors.Importing();
         }
 
         if (all.Count >= Limit)

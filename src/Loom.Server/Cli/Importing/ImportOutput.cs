@@ -1,0 +1,31 @@
+using Loom.Server.Cli.Output;
+
+namespace Loom.Server.Cli.Importing;
+
+/// <summary>What a finished import has brought. The hash is etcd's HashKV at the revision of the snapshot.</summary>
+internal sealed record ImportOutput(
+    long Revision,
+    long CompactRevision,
+    long Keys,
+    long Leases,
+    int Users,
+    int Roles,
+    long HashRevision,
+    uint Hash
+) : IJsonOutput
+{
+    /// <summary>How long neither etcd nor Loom took writes. Null: the source was a file.</summary>
+    public long? PauseMilliseconds { get; init; }
+
+    public static ImportOutput Of(EtcdSnapshot snapshot, long revision, long keys, long leases) =>
+        new(
+            revision,
+            snapshot.Compacted,
+            keys,
+            leases,
+            snapshot.Users.Users.Count,
+            snapshot.Users.Roles.Count,
+            snapshot.Revision,
+            snapshot.Hash
+        );
+}

@@ -1,0 +1,140 @@
+using Loom.Raft;
+using Loom.Store.Access;
+using Loom.Store.Commands;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
+using Loom.Store.Replica;
+using Loom.Store.State;
+using Loom.Store.Watch;
+
+namespace Loom.Store;
+
+/// <summary>What <c>loom import</c> asks of a member. The caller must be root.</summary>
+internal sealed class LoomImport(CallerAccess access)
+{
+    private const string Topic = "loom.import";
+    private const int KeyPageBytes = 1 << 20;
+
+    public int MaxStepBytes => Replica.Options.MaxRequestBytes;
+
+    private StoreReplica Replica => access.Replica;
+
+    /// <summary>Tells other members that this version can apply the steps of an import.</summary>
+    public static void Register(MemberRpc rpc) =>
+        _ = rpc.Handle(Topic, static (_, _) => ValueTask.FromResult(Array.Empty<byte>()));
+
+    /// <summary>The state with all steps that were acknowledged.</summary>
+    public async ValueTask<StateGeneration> StateAsync(CancellationToken cancellationToken)
+    {
+        await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+        await access.RequireRootAsync(cancellationToken).ConfigureAwait(false);
+        Replica.Machine.AwaitBatch();
+        return Replica.Machine.Serving;
+    }
+
+    /// <summary>
+    /// Applies one step. A repeated last step succeeds for any caller: the first one may have enabled authentication.
+    /// </summary>
+    public async ValueTask ApplyAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    {
+        ImportStep step = Decode(payload);
+        if (step is ImportBegin && (await StateAsync(cancellationToken).ConfigureAwait(false)).Import is null)
+        {
+            await RequireAllMembersAsync(cancellationToken).ConfigureAwait(false);
+        }
+
+        try
+        {
+            await access.ProposeAsync(step, cancellationToken).ConfigureAwait(false);
+        }
+        catch (LoomException) when (step is ImportFinish)
+        {
+            await access.BarrierAsync(cancellationToken).ConfigureAwait(false);
+            if (Replica.Machine.Serving.Import is not null)
+            {
+                throw;
+            }
+        }
+    }
+
+    /// <summary>A page of the live keys above a key. Empty: there are no more.</summary>
+    public async ValueTask<List<byte[]>> KeysAsync(ReadOnlyMemory<byte> after, CancellationToken cancellationToken)
+    {
+        StateGeneration state = await StateAsync(cancellationToken).ConfigureAwait(false);
+        KeyPage page = new();
+        state.Index.Visit([.. after.Span, 0], default, state.Revision, ref page);
+        return page.Keys;
+    }
+
+    /// <summary>The stored records above a revision, added to a sum of 0 as <see cref="HistoryHash"/> adds them.</summary>
+    public async ValueTask<uint> HashAboveAsync(long revision, CancellationToken cancellationToken)
+    {
+        StateGeneration state = await StateAsync(cancellationToken).ConfigureAwait(false);
+        uint sum = 0;
+        List<PublishedEvent> found = [];
+        for (long last = state.Revision; revision < last; found.Clear())
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            revision = WatchHistory.Read(state, new WatchQuery(KeyRange.All), revision + 1, last, found);
+            if (revision == 0)
+            {
+                throw Refusals.ToException(LoomErrorCode.Compacted);
+            }
+
+            RecordKey at = default;
+            foreach (WatchEvent change in found.Select(one => one.Plain))
+            {
+                long main = change.Pair.ModRevision.Number;
+                at = new(main, main == at.Main ? at.Sub + 1 : 0);
+                HistoryHash.Append(ref sum, at, change.Pair, change.Kind == WatchEventKind.Delete);
+            }
+        }
+
+        return sum;
+    }
+
+    private static ImportStep Decode(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return CommandReader.Decode(payload) as ImportStep
+                ?? throw new CommandFormatException("It is another command.");
+        }
+        catch (CommandFormatException exception)
+        {
+            throw new LoomException(
+                LoomErrorCode.InvalidRequest,
+                $"The request is no step of an import. {exception.Message} Nothing was applied. Use loom import of the members' version."
+            );
+        }
+    }
+
+    /// <summary>An older member would stop at the first step (decision 0071).</summary>
+    private async Task RequireAllMembersAsync(CancellationToken cancellationToken)
+    {
+        IReadOnlyList<MemberResponse> responses = await Replica
+            .Rpc.CallAllAsync(Topic, default, Replica.Options.RequestTimeout, cancellationToken)
+            .ConfigureAwait(false);
+        if (responses.FirstOrDefault(one => one.Problem is not null) is { Problem: { } problem })
+        {
+            throw new LoomException(
+                LoomErrorCode.OlderMember,
+                $"An import begins only while all members run this version: {problem.TrimEnd('.')}. Nothing was applied. Start or upgrade that member."
+            );
+        }
+    }
+
+    private struct KeyPage() : IKeyVisitor
+    {
+        private int bytes;
+
+        public List<byte[]> Keys { get; } = [];
+
+        public bool Visit(ReadOnlySpan<byte> key, in KeyHead head)
+        {
+            Keys.Add(key.ToArray());
+            bytes += key.Length + 32;
+            return bytes < KeyPageBytes;
+        }
+    }
+}
