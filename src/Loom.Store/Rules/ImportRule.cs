@@ -182,8 +182,9 @@ internal static class ImportRule
                     ? LoomErrorCode.RootRoleMissing
                 : 0;
         }
-        catch (RaftException exception) when (exception.Code == RaftErrorCode.Corruption)
+        catch (RaftException)
         {
+            // Also for an unknown format: the bytes are a caller's, and must not stop a member.
             return LoomErrorCode.ImportRefused;
         }
     }

@@ -30,11 +30,24 @@ internal sealed class HaproxyProcess : IDisposable
     /// <param name="datacenter">Where it stands: its members first.</param>
     public static HaproxyProcess Start(ProcessCluster cluster, string datacenter)
     {
-        string program = Require();
-        int port = FreePorts.Take();
         IEnumerable<string> servers = cluster
             .Members.OrderBy(n => n.Datacenter == datacenter ? 0 : 1)
             .Select(n => $"    server {n.Name} {n.Endpoint}{(n.Datacenter == datacenter ? "" : " backup")}");
+        return Start("/lb/write", "inter 500ms fall 2", servers);
+    }
+
+    /// <summary>As in docs/migrate/switch-clients.md: clients reach etcd until the switch, and Loom after it.</summary>
+    public static HaproxyProcess StartForSwitch(string etcd, ProcessCluster cluster) =>
+        Start(
+            "/health",
+            "inter 200ms fall 2",
+            [$"    server etcd {etcd}", .. cluster.Members.Select(n => $"    server {n.Name} {n.Endpoint}")]
+        );
+
+    private static HaproxyProcess Start(string path, string timing, IEnumerable<string> servers)
+    {
+        string program = Require();
+        int port = FreePorts.Take();
         string file = Path.GetTempFileName();
         File.WriteAllText(
             file,
@@ -53,9 +66,9 @@ internal sealed class HaproxyProcess : IDisposable
                     bind 127.0.0.1:{port}
                     default_backend loom
                 backend loom
-                    option httpchk GET /lb/write
+                    option httpchk GET {path}
                     option redispatch
-                    default-server check inter 500ms fall 2 rise 1 on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions
+                    default-server check {timing} rise 1 on-marked-down shutdown-sessions on-marked-up shutdown-backup-sessions
                 {string.Join('\n', servers)}
 
                 """

@@ -166,12 +166,12 @@ internal sealed class AlarmTableTests
 
         Assert.That(() => MachineState.Decode([.. good, 0]), Throws.TypeOf<RaftException>());
         Assert.That(
-            () => MachineState.Decode([5, .. good[1..]]),
+            () => MachineState.Decode([6, .. good[1..]]),
             Throws
                 .TypeOf<RaftException>()
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
-                .And.Message.Contains("format 5")
+                .And.Message.Contains("format 6")
         );
         Assert.That(
             () =>

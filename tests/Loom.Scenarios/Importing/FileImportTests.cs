@@ -1,0 +1,113 @@
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Scenarios.Processes;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.Importing;
+
+/// <summary>Goal: <c>loom import FILE</c> gives etcd's state, or a clear error and no change. Method: files of a real etcd.</summary>
+[Category(Tier.Slow)]
+public sealed class FileImportTests
+{
+    [TestCase(EtcdRelease.V34, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35)]
+    public async Task A_snapshot_keeps_revisions_history_leases_and_passwords(EtcdRelease release)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--bcrypt-cost", "4");
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        MemberProcess member = cluster.Members[0];
+        long compacted = await etcd.Channel.FillAsync();
+        string[] users =
+        [
+            "user add root:r",
+            "user grant-role root root",
+            "user add ann:a",
+            "user add robot --no-password",
+            "role add team",
+            "role grant-permission team readwrite k/ --prefix",
+            "user grant-role ann team",
+            "auth enable",
+        ];
+        Array.ForEach(users, line => etcd.Ctl(line));
+        string file = Path.Combine(cluster.Root, "etcd.snapshot");
+        etcd.Ctl($"--user root:r snapshot save {file}");
+        etcd.Ctl("--user root:r auth disable");
+
+        await RefusesDamageAsync(cluster, file);
+        CommandRun run = await cluster.ImportAsync(file);
+        Assert.That(run.Code, Is.Zero, run.Error);
+
+        // All of it is on disk.
+        member.Kill();
+        cluster.Start(member);
+        await cluster.WaitUntilReadyAsync();
+        Task<CommandRun> GetAsync(string key, string user) =>
+            CommandRun.OfAsync("get", key, "--endpoints", member.Endpoint, "--user", user, "--timeout", "60s");
+        Assert.That((await GetAsync("k/000", "ann:a")).Code, Is.Zero);
+        Assert.That((await GetAsync("held", "ann:a")).Error, Does.Contain("ann"));
+        Assert.That((await GetAsync("k/000", "ann:r")).Code, Is.Not.Zero);
+        Interop.Run("etcdctl", ["--endpoints", member.Endpoint, "--command-timeout=60s", "--dial-timeout=60s", "--user=root:r", "auth", "disable"]);
+        await cluster.AssertEqualAsync(etcd, compacted);
+        Assert.That((await member.Leases().LeaseLeasesAsync(new())).Leases.Select(one => one.ID), Is.EqualTo([ImportCalls.Lease]));
+        LeaseTimeToLiveResponse lease = await member.Leases().LeaseTimeToLiveAsync(new() { ID = ImportCalls.Lease, Keys = true });
+        Assert.That((lease.GrantedTTL, lease.Keys.Single().ToStringUtf8()), Is.EqualTo((3600L, "held")));
+        if (release == EtcdRelease.V35)
+        {
+            Assert.That(await member.Channel.EventsAsync(compacted, compacted), Has.Count.EqualTo(10), "the deletes at the compacted revision");
+        }
+
+        run = await cluster.ImportAsync(file);
+        Assert.That(run.Code, Is.EqualTo(1));
+        Assert.That(run.Error, Does.Contain("the cluster has data"));
+        await cluster.AssertEqualAsync(etcd, compacted);
+    }
+
+    /// <summary>Such an etcd holds a record without a key, and its revision lies far above its last write.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_database_of_an_etcd_that_was_restored_with_a_higher_revision_is_taken()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.FillAsync();
+        string file = Path.Combine(cluster.Root, "etcd.snapshot"),
+            restored = Path.Combine(cluster.Root, "restored");
+        etcd.Ctl($"snapshot save {file}");
+        Interop.Run(
+            Programs.Require("etcdutl"),
+            ["snapshot", "restore", file, "--data-dir", restored, "--bump-revision", "1000000", "--mark-compacted"]
+        );
+
+        CommandRun run = await cluster.ImportAsync(Path.Combine(restored, "member", "snap", "db"), "--skip-hash-check");
+        Assert.That(run.Code, Is.Zero, run.Error);
+        RangeResponse before = await etcd.Channel.AllAsync(),
+            after = await cluster.Members[0].Channel.AllAsync();
+        Assert.That(after.Kvs, Is.EqualTo(before.Kvs));
+        Assert.That(after.Header.Revision, Is.EqualTo(before.Header.Revision + 1_000_000));
+    }
+
+    private static async Task RefusesDamageAsync(ProcessCluster cluster, string good)
+    {
+        byte[] bytes = await File.ReadAllBytesAsync(good);
+        byte[] flipped = [.. bytes];
+        flipped[bytes.Length / 2] ^= 1;
+        (byte[] Bytes, string Says)[] files =
+        [
+            (flipped, "its hash does not match"),
+            (bytes[..8192], "ends too early"),
+            (bytes[..^32], "--skip-hash-check"),
+            (new byte[16_416], "does not begin as a database of etcd"),
+            ([], "ends too early"),
+        ];
+        foreach ((byte[] damaged, string says) in files)
+        {
+            await File.WriteAllBytesAsync(good + ".damaged", damaged);
+            CommandRun run = await cluster.ImportAsync(good + ".damaged");
+            Assert.That(run.Code, Is.EqualTo(1));
+            Assert.That(run.Error, Does.Contain(says).And.Contain("Nothing was changed"));
+        }
+
+        Assert.That((await cluster.Members[0].Channel.AllAsync()).Header.Revision, Is.EqualTo(1));
+    }
+}

@@ -1,0 +1,142 @@
+using System.Collections.Concurrent;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Scenarios.Processes;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.Importing;
+
+/// <summary>Goal: no write that etcd has acknowledged is missing after the switch (I3), whatever broke before it.</summary>
+[Category(Tier.Slow)]
+public sealed class LiveImportTests
+{
+    [TestCase(EtcdRelease.V34, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35)]
+    public async Task Writes_under_load_survive_a_lost_leader_and_the_switch(EtcdRelease release)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        await etcd.Channel.FillAsync();
+        MemberProcess leader = await cluster.LeaderAsync();
+        using WatchedProcess follower = await cluster.FollowAsync(etcd.Endpoint);
+        ConcurrentDictionary<string, long> acknowledged = [];
+        Task writers = Task.WhenAll(Enumerable.Range(0, 3).Select(i => WriteAsync(etcd, $"w{i}/", acknowledged)));
+        await Assert.CatchAsync<RpcException>(() => leader.Channel.PutAsync("early"));
+
+        leader.Kill();
+        long compacted = await etcd.Channel.PutAsync("while a member is down");
+        MemberProcess other = cluster.Members.First(member => member != leader);
+        await cluster.UntilAsync(async () => (await other.Maintenance().StatusAsync(new())).Header.Revision >= compacted);
+        await etcd.Channel.CompactAsync(compacted);
+        await cluster.UntilAsync(async () => (await ImportCalls.HashAsync(other.Channel, 0)).Compacted == compacted);
+        cluster.Start(leader);
+        await cluster.WaitUntilReadyAsync();
+        await new Lease.LeaseClient(etcd.Channel).LeaseGrantAsync(new() { ID = 9, TTL = 500 });
+
+        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(await follower.WaitForExitAsync(), Is.Zero, follower.Tail());
+        await writers.WaitAsync(Wait.Timeout);
+        await Assert.CatchAsync<RpcException>(() => etcd.Channel.DeleteAsync("k/"));
+        await cluster.AssertEqualAsync(etcd, compacted);
+        RangeResponse all = await leader.Channel.AllAsync();
+        Assert.That(acknowledged.Select(pair => (pair.Key, pair.Value)).Except(all.Kvs.Select(pair => (pair.Key.ToStringUtf8(), pair.ModRevision))), Is.Empty);
+        Assert.That(await leader.Channel.PutAsync("new", lease: 9), Is.EqualTo(all.Header.Revision + 1));
+    }
+
+    [TestCase(EtcdRelease.V34, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35)]
+    public async Task An_import_goes_on_after_a_break_that_outlasts_etcd_s_history(EtcdRelease release)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
+
+        // Small steps, so that one revision takes several.
+        using ProcessCluster cluster = await Clusters.OneAsync(["--max-request-bytes", "4096"]);
+        string padding = new('p', 1000);
+        await Task.WhenAll(Enumerable.Range(0, 300).Select(i => etcd.Channel.PutAsync($"k/{i:000}{padding}")));
+        using (WatchedProcess killed = await cluster.FollowAsync(etcd.Endpoint))
+        {
+            killed.Kill();
+        }
+
+        await etcd.Channel.DeleteAsync("k/0");
+        await etcd.Channel.PutAsync($"k/000{padding}", "created again");
+        await etcd.Channel.PutAsync($"k/100{padding}", "changed");
+        long compacted = await etcd.Channel.DeleteAsync("k/11");
+        await etcd.Channel.PutAsync($"k/001{padding}", "created again above the compaction");
+        await etcd.Channel.DeleteAsync("k/2");
+        await etcd.Channel.CompactAsync(compacted);
+
+        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(run.Error, Does.Contain("going on after revision 301"));
+        await cluster.AssertEqualAsync(etcd, compacted);
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_follower_reads_etcd_again_when_it_missed_a_compaction_and_refuses_another_etcd()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using EtcdProcess other = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("k/gone");
+        using WatchedProcess follower = await cluster.FollowAsync(etcd.Endpoint);
+        follower.Pause();
+        await etcd.Channel.DeleteAsync("k/");
+        long compacted = await etcd.Channel.FillAsync();
+        follower.Resume();
+        (uint, long) wanted = await ImportCalls.HashAsync(etcd.Channel, 0);
+        await cluster.UntilAsync(async () => await ImportCalls.HashAsync(cluster.Members[0].Channel, 0) == wanted);
+        Assert.That(follower.Tail(), Does.Contain("reading it again"));
+
+        CommandRun run = await cluster.ImportAsync("--from", other.Endpoint, "--switch");
+        Assert.That(run.Error, Does.Contain("from another source"));
+        await other.Channel.PutAsync("it was not stopped");
+
+        run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Code, Is.Zero, run.Error);
+        await cluster.AssertEqualAsync(etcd, compacted);
+    }
+
+    /// <summary>Its key of a dead holder must not live for ever, and no lease may end before the switch.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task Users_of_a_running_etcd_keep_their_passwords_and_leases_end_after_the_switch()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35, "--bcrypt-cost", "4");
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await new Lease.LeaseClient(etcd.Channel).LeaseGrantAsync(new() { ID = 9, TTL = 20 });
+        await etcd.Channel.PutAsync("lock", lease: 9);
+        Array.ForEach(["user add root:r", "user grant-role root root", "auth enable"], line => etcd.Ctl(line));
+        Dictionary<string, string> home = new() { ["XDG_CONFIG_HOME"] = cluster.Root };
+        CommandRun run = await CommandRun.OfAsync(home, "context", "add", "old", "--endpoints", etcd.Endpoint, "--user", "root:r");
+        Assert.That(run.Code, Is.Zero, run.Error);
+
+        run = await CommandRun.OfAsync(home, ImportCalls.Arguments(cluster, "--from", "old", "--switch"));
+        Assert.That(run.Code, Is.Zero, run.Error);
+        await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.AllAsync());
+        await cluster.UntilAsync(async () =>
+            (await CommandRun.OfAsync("get", "lock", "--endpoints", cluster.Members[0].Endpoint, "--user", "root:r")).Code == 3
+        );
+    }
+
+    /// <summary>Until etcd refuses.</summary>
+    private static async Task WriteAsync(EtcdProcess etcd, string prefix, ConcurrentDictionary<string, long> acknowledged)
+    {
+        for (int i = 0; ; i++)
+        {
+            try
+            {
+                acknowledged[prefix + (i % 200)] = await etcd.Channel.PutAsync(prefix + (i % 200));
+                await Task.Delay(10);
+            }
+            catch (RpcException exception) when (exception.StatusCode == StatusCode.DataLoss)
+            {
+                return;
+            }
+        }
+    }
+}
