@@ -73,6 +73,7 @@ internal static class Program
             Node,
             new Command("micro", "BenchmarkDotNet micro-benchmarks (arguments go to BenchmarkDotNet)"),
             Cluster(commandLine, output, root),
+            ImportRun.Create(commandLine, output, root),
             Simple(
                 "kill-test",
                 "kill -9 of a follower and the leader: acknowledged writes lost by stock DotNext Raft and by Loom",

@@ -147,7 +147,12 @@ internal sealed class CommandLineOptions
     public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
         ContextChoice.Resolve(Flags(parsed), parsed.GetValue(named), context.Environment);
 
-    public static NodeClient Connect(Connection to, CommandContext context, TimeSpan limit, CancellationToken cancellationToken)
+    public static NodeClient Connect(
+        Connection to,
+        CommandContext context,
+        TimeSpan limit,
+        CancellationToken cancellationToken
+    )
     {
         return new NodeClient(
             NodeClient.ParseEndpoints(to.Endpoints ?? NodeClient.DefaultEndpoint),

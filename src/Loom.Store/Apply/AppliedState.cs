@@ -62,7 +62,10 @@ internal sealed class AppliedState
         new(
             Generation.Index.LiveKeys,
             content.Sums,
-            new MachineState(Revision, compactRevision, alarms, Leases.All(), auth.State, epoch) { Import = staged.Import }
+            new MachineState(Revision, compactRevision, alarms, Leases.All(), auth.State, epoch)
+            {
+                Import = staged.Import,
+            }
         );
 
     public ApplyResult Apply(in CommittedEntry entry)

@@ -19,7 +19,8 @@ internal static class RecordSpace
         CommandWriter.KindOf(payload) switch
         {
             CommandKind.Put => payload.Length + PerRecord,
-            CommandKind.Transaction or CommandKind.LargeTransaction or CommandKind.ImportRecords => (long)PerByteOfTransaction * payload.Length,
+            CommandKind.Transaction or CommandKind.LargeTransaction or CommandKind.ImportRecords =>
+                (long)PerByteOfTransaction * payload.Length,
             CommandKind.Delete
             or CommandKind.Compact
             or CommandKind.LeaseGrant

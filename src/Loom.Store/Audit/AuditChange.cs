@@ -111,7 +111,10 @@ internal readonly record struct AuditChange(
             ),
             AuthSwitchCommand auth => (auth.Enables ? "auth-enable" : "auth-disable", []),
             AuthenticateCommand => ("login", []),
-            ImportBegin begin => ("import-begin", [("source", begin.Source.ToString("x", CultureInfo.InvariantCulture))]),
+            ImportBegin begin => (
+                "import-begin",
+                [("source", begin.Source.ToString("x", CultureInfo.InvariantCulture))]
+            ),
             ImportFinish => ("import-finish", []),
             UserAddCommand add => ("user-add", [("user", add.Name)]),
             UserDeleteCommand delete => ("user-delete", [("user", delete.Name)]),

@@ -153,7 +153,9 @@ internal static class CommandWriter
     }
 
     private static int EstimateBytes(Command command) =>
-        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40 : command is ImportRecords step ? ImportStepCodec.EstimateBytes(step) : 256;
+        command is PutCommand put ? put.Put.Key.Length + put.Put.Value.Length + 40
+        : command is ImportRecords step ? ImportStepCodec.EstimateBytes(step)
+        : 256;
 
     private static void Write(ref MessagePackWriter writer, IReadOnlyList<long> leases)
     {

@@ -33,7 +33,11 @@ internal sealed class StateContent
     /// A state that was loaded: its sums, and what later compactions drop of it, in any order
     /// (<see cref="ContentLoader"/>). The tombstones of its newest deletion come apart: an import may go on in that revision.
     /// </summary>
-    public static StateContent Load(ContentSums sums, List<(long Expiry, RecordMark Mark)> expiring, List<KeyVersion> newestTombstones)
+    public static StateContent Load(
+        ContentSums sums,
+        List<(long Expiry, RecordMark Mark)> expiring,
+        List<KeyVersion> newestTombstones
+    )
     {
         StateContent content = new() { Sums = sums };
         expiring.Sort(static (a, b) => a.Expiry.CompareTo(b.Expiry));

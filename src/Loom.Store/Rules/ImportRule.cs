@@ -114,7 +114,15 @@ internal static class ImportRule
             }
 
             state.Batch.Add(
-                new Change(at, record.IsTombstone, record.Key, record.Value, record.Create, record.Version, record.Lease)
+                new Change(
+                    at,
+                    record.IsTombstone,
+                    record.Key,
+                    record.Value,
+                    record.Create,
+                    record.Version,
+                    record.Lease
+                )
             );
             next = at with { Sub = at.Sub + 1 };
         }

@@ -157,7 +157,7 @@ public sealed partial class WordsTests
     private static partial Regex Replaced();
 
     /// <summary>The name of a rule of docs/contribute/protocol.md, such as L9.</summary>
-    [GeneratedRegex(@"(?<![\w:./-])[TLEPSRGWAFNDXJ][1-9]\d?\b(?![\w/-]|\.\w)")]
+    [GeneratedRegex(@"(?<![\w:./-])[TLEPSRGWAFNDXJI][1-9]\d?\b(?![\w/-]|\.\w)")]
     private static partial Regex RuleCode();
 
     /// <summary>A line of code, with the XML comment and the attributes above it.</summary>

@@ -47,14 +47,34 @@ public sealed class FileImportTests
         Assert.That((await GetAsync("k/000", "ann:a")).Code, Is.Zero);
         Assert.That((await GetAsync("held", "ann:a")).Error, Does.Contain("ann"));
         Assert.That((await GetAsync("k/000", "ann:r")).Code, Is.Not.Zero);
-        Interop.Run("etcdctl", ["--endpoints", member.Endpoint, "--command-timeout=60s", "--dial-timeout=60s", "--user=root:r", "auth", "disable"]);
+        Interop.Run(
+            "etcdctl",
+            [
+                "--endpoints",
+                member.Endpoint,
+                "--command-timeout=60s",
+                "--dial-timeout=60s",
+                "--user=root:r",
+                "auth",
+                "disable",
+            ]
+        );
         await cluster.AssertEqualAsync(etcd, compacted);
-        Assert.That((await member.Leases().LeaseLeasesAsync(new())).Leases.Select(one => one.ID), Is.EqualTo([ImportCalls.Lease]));
-        LeaseTimeToLiveResponse lease = await member.Leases().LeaseTimeToLiveAsync(new() { ID = ImportCalls.Lease, Keys = true });
+        Assert.That(
+            (await member.Leases().LeaseLeasesAsync(new())).Leases.Select(one => one.ID),
+            Is.EqualTo([ImportCalls.Lease])
+        );
+        LeaseTimeToLiveResponse lease = await member
+            .Leases()
+            .LeaseTimeToLiveAsync(new() { ID = ImportCalls.Lease, Keys = true });
         Assert.That((lease.GrantedTTL, lease.Keys.Single().ToStringUtf8()), Is.EqualTo((3600L, "held")));
         if (release == EtcdRelease.V35)
         {
-            Assert.That(await member.Channel.EventsAsync(compacted, compacted), Has.Count.EqualTo(10), "the deletes at the compacted revision");
+            Assert.That(
+                await member.Channel.EventsAsync(compacted, compacted),
+                Has.Count.EqualTo(10),
+                "the deletes at the compacted revision"
+            );
         }
 
         run = await cluster.ImportAsync(file);

@@ -16,7 +16,14 @@ internal static class ImportCalls
     private static readonly ByteString Least = ByteString.CopyFrom(0);
 
     public static string[] Arguments(ProcessCluster cluster, params string[] more) =>
-        ["import", "--endpoints", string.Join(',', cluster.Members.Select(one => one.Endpoint)), "--timeout", "60s", .. more];
+        [
+            "import",
+            "--endpoints",
+            string.Join(',', cluster.Members.Select(one => one.Endpoint)),
+            "--timeout",
+            "60s",
+            .. more,
+        ];
 
     public static Task<CommandRun> ImportAsync(this ProcessCluster cluster, params string[] more) =>
         CommandRun.OfAsync(Arguments(cluster, more));
@@ -25,13 +32,14 @@ internal static class ImportCalls
     public static async Task<WatchedProcess> FollowAsync(this ProcessCluster cluster, string etcd)
     {
         WatchedProcess follower = new();
-        follower.Start(NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, Arguments(cluster, "--from", etcd))));
+        follower.Start(
+            NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, Arguments(cluster, "--from", etcd)))
+        );
         await follower.WaitUntilSaysAsync("following etcd");
         return follower;
     }
 
-    public static async Task<long> PutAsync(this GrpcChannel store, string key, string value = "v", long lease = 0) =>
-        (
+    public static async Task<long> PutAsync(this GrpcChannel store, string key, string value = "v", long lease = 0) => (
             await new KV.KVClient(store).PutAsync(
                 new PutRequest
                 {
@@ -40,9 +48,7 @@ internal static class ImportCalls
                     Lease = lease,
                 }
             )
-        )
-            .Header
-            .Revision;
+        ).Header.Revision;
 
     public static async Task<long> DeleteAsync(this GrpcChannel store, string prefix) =>
         (
@@ -67,7 +73,9 @@ internal static class ImportCalls
         Lease.LeaseClient leases = new(store);
         await leases.LeaseGrantAsync(new LeaseGrantRequest { ID = Lease, TTL = 3600 });
         await leases.LeaseGrantAsync(new LeaseGrantRequest { ID = 7, TTL = 3600 });
-        await Task.WhenAll(Enumerable.Range(0, 300).Select(i => store.PutAsync($"k/{i % 120:000}", new string('x', i))));
+        await Task.WhenAll(
+            Enumerable.Range(0, 300).Select(i => store.PutAsync($"k/{i % 120:000}", new string('x', i)))
+        );
         await store.PutAsync("held", lease: Lease);
         long compacted = await store.DeleteAsync("k/01");
         await store.PutAsync("ended", lease: 7);
@@ -108,7 +116,9 @@ internal static class ImportCalls
             }
         );
         List<Event> events = [];
-        while ((events.Count == 0 || events[^1].Kv.ModRevision < through) && await call.ResponseStream.MoveNext(default))
+        while (
+            (events.Count == 0 || events[^1].Kv.ModRevision < through) && await call.ResponseStream.MoveNext(default)
+        )
         {
             Assert.That(call.ResponseStream.Current.Canceled, Is.False);
             events.AddRange(call.ResponseStream.Current.Events);
@@ -144,5 +154,8 @@ internal static class ImportCalls
     }
 
     public static string Ctl(this EtcdProcess etcd, string line) =>
-        Interop.Run("etcdctl", ["--endpoints", etcd.Endpoint, "--command-timeout=60s", "--dial-timeout=60s", .. line.Split(' ')]);
+        Interop.Run(
+            "etcdctl",
+            ["--endpoints", etcd.Endpoint, "--command-timeout=60s", "--dial-timeout=60s", .. line.Split(' ')]
+        );
 }

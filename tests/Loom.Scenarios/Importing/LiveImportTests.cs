@@ -28,7 +28,9 @@ public sealed class LiveImportTests
         leader.Kill();
         long compacted = await etcd.Channel.PutAsync("while a member is down");
         MemberProcess other = cluster.Members.First(member => member != leader);
-        await cluster.UntilAsync(async () => (await other.Maintenance().StatusAsync(new())).Header.Revision >= compacted);
+        await cluster.UntilAsync(async () =>
+            (await other.Maintenance().StatusAsync(new())).Header.Revision >= compacted
+        );
         await etcd.Channel.CompactAsync(compacted);
         await cluster.UntilAsync(async () => (await ImportCalls.HashAsync(other.Channel, 0)).Compacted == compacted);
         cluster.Start(leader);
@@ -42,7 +44,12 @@ public sealed class LiveImportTests
         await Assert.CatchAsync<RpcException>(() => etcd.Channel.DeleteAsync("k/"));
         await cluster.AssertEqualAsync(etcd, compacted);
         RangeResponse all = await leader.Channel.AllAsync();
-        Assert.That(acknowledged.Select(pair => (pair.Key, pair.Value)).Except(all.Kvs.Select(pair => (pair.Key.ToStringUtf8(), pair.ModRevision))), Is.Empty);
+        Assert.That(
+            acknowledged
+                .Select(pair => (pair.Key, pair.Value))
+                .Except(all.Kvs.Select(pair => (pair.Key.ToStringUtf8(), pair.ModRevision))),
+            Is.Empty
+        );
         Assert.That(await leader.Channel.PutAsync("new", lease: 9), Is.EqualTo(all.Header.Revision + 1));
     }
 
@@ -112,19 +119,34 @@ public sealed class LiveImportTests
         await etcd.Channel.PutAsync("lock", lease: 9);
         Array.ForEach(["user add root:r", "user grant-role root root", "auth enable"], line => etcd.Ctl(line));
         Dictionary<string, string> home = new() { ["XDG_CONFIG_HOME"] = cluster.Root };
-        CommandRun run = await CommandRun.OfAsync(home, "context", "add", "old", "--endpoints", etcd.Endpoint, "--user", "root:r");
+        CommandRun run = await CommandRun.OfAsync(
+            home,
+            "context",
+            "add",
+            "old",
+            "--endpoints",
+            etcd.Endpoint,
+            "--user",
+            "root:r"
+        );
         Assert.That(run.Code, Is.Zero, run.Error);
 
         run = await CommandRun.OfAsync(home, ImportCalls.Arguments(cluster, "--from", "old", "--switch"));
         Assert.That(run.Code, Is.Zero, run.Error);
         await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.AllAsync());
         await cluster.UntilAsync(async () =>
-            (await CommandRun.OfAsync("get", "lock", "--endpoints", cluster.Members[0].Endpoint, "--user", "root:r")).Code == 3
+            (
+                await CommandRun.OfAsync("get", "lock", "--endpoints", cluster.Members[0].Endpoint, "--user", "root:r")
+            ).Code == 3
         );
     }
 
     /// <summary>Until etcd refuses.</summary>
-    private static async Task WriteAsync(EtcdProcess etcd, string prefix, ConcurrentDictionary<string, long> acknowledged)
+    private static async Task WriteAsync(
+        EtcdProcess etcd,
+        string prefix,
+        ConcurrentDictionary<string, long> acknowledged
+    )
     {
         for (int i = 0; ; i++)
         {

@@ -55,7 +55,10 @@ public sealed class MovedClientsTests
         async Task CreateAsync()
         {
             string name = $"map-{attempts++}";
-            if (await server.CreateAsync(KubeApiServer.ConfigMaps, KubeApiServer.ConfigMap(name)) is { IsSuccess: true } done)
+            if (
+                await server.CreateAsync(KubeApiServer.ConfigMaps, KubeApiServer.ConfigMap(name)) is
+                { IsSuccess: true } done
+            )
             {
                 created.Add((name, done.Json.ResourceVersion()));
             }
@@ -79,7 +82,10 @@ public sealed class MovedClientsTests
     public async Task Patroni_keeps_its_primary_and_its_lease()
     {
         PatroniPair.Require();
-        using PatroniPair pair = await PatroniPair.StartAsync([new Uri(balancer.Endpoint).Authority], "use_proxies: true");
+        using PatroniPair pair = await PatroniPair.StartAsync(
+            [new Uri(balancer.Endpoint).Authority],
+            "use_proxies: true"
+        );
         PatroniMember primary = pair.Members[0];
         Assert.That(await primary.SqlAsync("create table rows (id int primary key)"), Is.Not.Null);
         AspNetCore.Etcd.Protos.KeyValue held = await LeaderKeyAsync(etcd.Channel);
@@ -97,7 +103,10 @@ public sealed class MovedClientsTests
         }
 
         Assert.That(await LeaderKeyAsync(cluster.Members[0].Channel), Is.EqualTo(held));
-        Assert.That(await primary.SqlAsync("select count(*) from rows"), Is.EqualTo(rows.ToString(CultureInfo.InvariantCulture)));
+        Assert.That(
+            await primary.SqlAsync("select count(*) from rows"),
+            Is.EqualTo(rows.ToString(CultureInfo.InvariantCulture))
+        );
         primary.Kill();
         await pair.UntilAsync(pair.Members[1].IsWritableAsync, "the replica did not take over on Loom");
     }

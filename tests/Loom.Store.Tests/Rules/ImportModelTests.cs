@@ -89,10 +89,20 @@ internal sealed class ImportModelTests
     private static IEnumerable<ImportedRecord> RecordsOf(LoomStateMachine source)
     {
         using IStateSnapshot snapshot = source.CaptureSnapshot(new StatePosition(1, 1, default));
-        foreach (StateRecord record in snapshot.Read(default, 1 << 20) is { } all ? StateChunkCodec.Decode(all, default) : [])
+        foreach (
+            StateRecord record in snapshot.Read(default, 1 << 20) is { } all ? StateChunkCodec.Decode(all, default) : []
+        )
         {
             KeyValue pair = RecordCodec.Read(record.At, record.Bytes);
-            yield return new(record.At.Main, record.At.Sub, pair.Key, pair.Value, pair.CreateRevision.Number, pair.Version, pair.Lease);
+            yield return new(
+                record.At.Main,
+                record.At.Sub,
+                pair.Key,
+                pair.Value,
+                pair.CreateRevision.Number,
+                pair.Version,
+                pair.Lease
+            );
         }
     }
 

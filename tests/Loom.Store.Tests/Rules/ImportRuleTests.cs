@@ -27,7 +27,9 @@ internal sealed class ImportRuleTests
     [Test]
     public async Task No_key_is_served_or_written_until_the_last_step()
     {
-        await using IAsyncEnumerator<WatchBatch> earlier = store.WatchAsync(new WatchQuery(KeyRange.All)).GetAsyncEnumerator();
+        await using IAsyncEnumerator<WatchBatch> earlier = store
+            .WatchAsync(new WatchQuery(KeyRange.All))
+            .GetAsyncEnumerator();
         Task<bool> waiting = earlier.MoveNextAsync().AsTask();
         await ApplyAsync(new ImportBegin(1, 1), new ImportRecords(1, -1, [First with { Lease = 5 }]));
         Func<Task>[] calls =
@@ -83,7 +85,13 @@ internal sealed class ImportRuleTests
     [TestCase(3, 0, "a", 3, 1, TestName = "A live key is created again")]
     [TestCase(3, 0, "b", 0, 0, TestName = "A key that is not live is deleted")]
     [TestCase(3, 0, "", 3, 1, TestName = "The key is empty")]
-    public async Task A_record_that_does_not_follow_is_refused(long main, int sub, string key, long create, long version)
+    public async Task A_record_that_does_not_follow_is_refused(
+        long main,
+        int sub,
+        string key,
+        long create,
+        long version
+    )
     {
         await ApplyAsync(new ImportBegin(1, 1));
         ImportedRecord wrong = new(main, sub, System.Text.Encoding.UTF8.GetBytes(key), default, create, version);

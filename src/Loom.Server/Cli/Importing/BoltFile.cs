@@ -34,8 +34,7 @@ internal sealed class BoltFile
         // The two are written in turn, and one may be torn.
         Meta? first = ReadMeta(0);
         Meta? second = ReadMeta(first?.PageBytes ?? 4096);
-        meta =
-            (first is null || second?.Transaction > first.Transaction ? second : first)
+        meta = (first is null || second?.Transaction > first.Transaction ? second : first)
             ?? throw new InvalidDataException("it does not begin as a database of etcd does");
         if (meta.Pages > (ulong)(RandomAccess.GetLength(file) / meta.PageBytes))
         {

@@ -74,5 +74,17 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
     public void Dispose() => watch.Dispose();
 
     private void Append(RecordKey at, KeyValue pair, bool isDelete) =>
-        HistoryHash.Append(ref sum, at, new(pair.Key.Memory, pair.Value.Memory, new(pair.CreateRevision), new(pair.ModRevision), pair.Version, pair.Lease), isDelete);
+        HistoryHash.Append(
+            ref sum,
+            at,
+            new(
+                pair.Key.Memory,
+                pair.Value.Memory,
+                new(pair.CreateRevision),
+                new(pair.ModRevision),
+                pair.Version,
+                pair.Lease
+            ),
+            isDelete
+        );
 }

@@ -117,7 +117,9 @@ internal sealed class EtcdSource(RetryingClient client, CommandSession session)
         };
 
     private Task<LeaseTimeToLiveResponse> LeaseAsync(long id) =>
-        client.CallAsync((invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id }, call));
+        client.CallAsync(
+            (invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id }, call)
+        );
 
     private async Task<RangeResponse?> TryRangeAsync(RangeRequest request)
     {

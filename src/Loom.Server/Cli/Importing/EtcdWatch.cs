@@ -65,7 +65,8 @@ internal sealed class EtcdWatch(RetryingClient client, long revision, Cancellati
             StartRevision = Revision,
             Fragment = true,
         };
-        await call.RequestStream.WriteAsync(new() { CreateRequest = all }, cancellationToken)
+        await call
+            .RequestStream.WriteAsync(new() { CreateRequest = all }, cancellationToken)
             .WaitAsync(one.Timeout, cancellationToken);
         return call;
     }
@@ -83,7 +84,10 @@ internal sealed class EtcdWatch(RetryingClient client, long revision, Cancellati
 
             if (response.Canceled)
             {
-                throw CommandException.Failure($"etcd ended the watch: {response.CancelReason}", "import as etcd's root");
+                throw CommandException.Failure(
+                    $"etcd ended the watch: {response.CancelReason}",
+                    "import as etcd's root"
+                );
             }
 
             events.AddRange(response.Events.Where(change => change.Kv.ModRevision > Revision));

@@ -41,7 +41,9 @@ internal sealed class ImportTarget(RetryingClient client)
     {
         try
         {
-            ImportStatusResponse status = await client.CallAsync((invoker, call) => new Import.ImportClient(invoker).StatusAsync(new(), call));
+            ImportStatusResponse status = await client.CallAsync(
+                (invoker, call) => new Import.ImportClient(invoker).StatusAsync(new(), call)
+            );
             return !hasBegun || (status.Running && status.Run == Run) ? status : throw new TakenOverException();
         }
         catch (CommandException exception) when (exception.IsUnimplemented)

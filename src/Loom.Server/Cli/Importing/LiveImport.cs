@@ -124,7 +124,12 @@ internal sealed class LiveImport(EtcdSource source, ImportTarget target, Command
 
             await follower.ProveAsync();
             await target.GrantAsync(leases = await source.LeasesAsync(leases));
-            ImportProof.Require("revision", follower.Revision, (await source.HeaderAsync()).Revision, follower.Revision);
+            ImportProof.Require(
+                "revision",
+                follower.Revision,
+                (await source.HeaderAsync()).Revision,
+                follower.Revision
+            );
             keys = (await target.StatusAsync()).Keys;
         }
         catch

@@ -44,7 +44,9 @@ internal sealed class RetryingClient(NodeClient first, CommandSession session) :
                 clients[used].ForgetToken();
             }
             catch (CommandException exception)
-                when ((IsTransient(exception) || IsExpiredToken(exception)) && Stopwatch.GetElapsedTime(began) < RetryFor)
+                when ((IsTransient(exception) || IsExpiredToken(exception))
+                    && Stopwatch.GetElapsedTime(began) < RetryFor
+                )
             {
                 if (attempt == 1)
                 {
