@@ -6,6 +6,7 @@ using Loom.Bench.Fleet;
 using Loom.Bench.Hostile;
 using Loom.Bench.Jobs;
 using Loom.Bench.KillTest;
+using Loom.Bench.Kubernetes;
 using Loom.Bench.Members;
 using Loom.Bench.State;
 using Loom.Bench.Streams;
@@ -196,6 +197,15 @@ internal static class Program
                 root,
                 new Option<string>("--parts") { DefaultValueFactory = _ => "cost,start,failover,client" },
                 (parts, o, r, token) => FleetRun.RunAsync(parts.Split(','), r, Output(o, "fleet"), commandLine, token)
+            ),
+            Simple(
+                "kubernetes",
+                "CPU of the store while kube-apiserver creates objects, and its restart with them, etcd 3.5 and Loom",
+                output,
+                root,
+                new Option<int>("--objects") { DefaultValueFactory = _ => 50_000 },
+                (objects, o, r, token) =>
+                    KubernetesRun.RunAsync(objects, r, Output(o, "kubernetes"), commandLine, token)
             ),
             Streams(commandLine, output, root),
             Hostile(commandLine, output, root),

@@ -3,7 +3,13 @@ namespace Loom.Bench.Cluster;
 /// <summary>etcd from Debian's etcd-server, with its default settings.</summary>
 internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
 {
-    public override string Name => "etcd 3.4 gRPC";
+    /// <summary>The etcd that runs.</summary>
+    public string Program { get; init; } = "etcd";
+
+    /// <summary>What tables call it.</summary>
+    public string Title { get; init; } = "etcd 3.4 gRPC";
+
+    public override string Name => Title;
 
     /// <summary>The relays through which the members reach each other; null: they are connected directly.</summary>
     public Wan.PeerRelays? Relays { get; init; }
@@ -19,7 +25,7 @@ internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
         int[] advertised = Relays?.Ports ?? peerPorts;
         string cluster = string.Join(',', advertised.Select((p, i) => $"n{i + 1}=http://127.0.0.1:{p}"));
         return (
-            "etcd",
+            Program,
             [
                 "--name",
                 $"n{index + 1}",

@@ -14,6 +14,9 @@ internal sealed record EtcdVersion(int Minor, int Patch)
     /// <summary>Such as 3.5.</summary>
     public string Line => string.Create(CultureInfo.InvariantCulture, $"3.{Minor}");
 
+    /// <summary>Such as 3.5.0: how etcd names the format of its files.</summary>
+    public string Storage => Line + ".0";
+
     /// <summary>Null: the text is not 3.MINOR.PATCH.</summary>
     public static EtcdVersion? Parse(string text) =>
         Version.TryParse(text, out Version? version)

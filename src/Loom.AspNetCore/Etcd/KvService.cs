@@ -35,6 +35,22 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
         return response;
     }
 
+    /// <summary>etcd 3.7's. Like etcd it takes no order and no filter that needs the whole range in memory.</summary>
+    public override Task RangeStream(
+        Wire.RangeRequest request,
+        IServerStreamWriter<Wire.RangeStreamResponse> responseStream,
+        ServerCallContext context
+    )
+    {
+        ILoomReplica store = callers.For(context);
+        RangeQuery query = RequestTranslation.StreamedRange(request);
+        return new RangeChunks(store, headers, responses, responseStream, context).SendAsync(query, first =>
+            ReadAsync(context, request.Serializable, (store, first), static (read, consistency) =>
+                read.store.RangeAsync(read.first, consistency, CancellationToken.None)
+            )
+        );
+    }
+
     public override async Task<Wire.PutResponse> Put(Wire.PutRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);

@@ -29,6 +29,11 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             RaftTerm = (ulong)status.Raft.Term,
             RaftAppliedIndex = (ulong)status.Raft.AppliedIndex,
             IsLearner = status.Raft.Role == NodeRole.Learner,
+            StorageVersion = version.Storage,
+            DbSizeQuota = status.QuotaBytes,
+
+            // etcdctl 3.6 reads its fields. No downgrade is ever under way.
+            DowngradeInfo = new Wire.DowngradeInfo(),
         };
         if (status.Raft.Leader.IsNone || status.Raft.NoQuorum)
         {
@@ -62,6 +67,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
             Header = headers.At(result.Revision),
             Hash = result.Hash,
             CompactRevision = result.CompactRevision.Number,
+            HashRevision = result.HashRevision.Number,
         };
     }
 
@@ -175,6 +181,7 @@ internal sealed class MaintenanceService(Callers callers, HeaderSource headers, 
                 {
                     Blob = ByteString.CopyFrom(blob, 0, length),
                     RemainingBytes = (ulong)remaining,
+                    Version = version.Storage,
                 },
                 context.CancellationToken
             );

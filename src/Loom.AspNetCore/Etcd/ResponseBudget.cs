@@ -57,14 +57,23 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     /// <param name="read">Reads it, if it holds no more than so many bytes: what is written meanwhile may make it
     /// larger.</param>
     public Task<T> ReadAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> read) =>
-        HoldAsync(context, needed, bytes => ReadInTurnAsync(bytes, read, context.CancellationToken));
+        HoldAsync(
+            context,
+            needed,
+            bytes => ReadInTurnAsync(bytes, read, context.CancellationToken),
+            untilCallEnds: true
+        );
 
     /// <summary>
     /// The same of a write with such a response. It waits for other members, for seconds where there is no quorum, so it
     /// takes no reader's turn.
     /// </summary>
     public Task<T> WriteAsync<T>(ServerCallContext context, long needed, Func<long, ValueTask<T>> write) =>
-        HoldAsync(context, needed, bytes => write(bytes).AsTask());
+        HoldAsync(context, needed, bytes => write(bytes).AsTask(), untilCallEnds: true);
+
+    /// <summary>For one message of a stream. <paramref name="send"/> reads and sends it, and the memory is free afterwards.</summary>
+    public Task<T> HoldWhileAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> send) =>
+        HoldAsync(context, needed, send, untilCallEnds: false);
 
     /// <summary>For a response that is in memory already, and so must not wait. False: there is no room now.</summary>
     public bool TryHold(HttpResponse response, long needed)
@@ -97,7 +106,12 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             return Task.CompletedTask;
         });
 
-    private async Task<T> HoldAsync<T>(ServerCallContext context, long needed, Func<long, Task<T>> make)
+    private async Task<T> HoldAsync<T>(
+        ServerCallContext context,
+        long needed,
+        Func<long, Task<T>> make,
+        bool untilCallEnds
+    )
     {
         HttpContext call = context.GetHttpContext();
         int copies = call.Features.Get<ResponseCopies>()?.Number ?? Copies;
@@ -108,8 +122,16 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             {
                 await WaitAsync(lease, copies * needed, context.CancellationToken);
                 T result = await make(needed);
-                HoldUntilSent(call.Response, lease, copies * needed);
-                lease = null;
+                if (untilCallEnds)
+                {
+                    HoldUntilSent(call.Response, lease, copies * needed);
+                    lease = null;
+                }
+                else
+                {
+                    CollectAfter(copies * needed);
+                }
+
                 return result;
             }
             catch (ResponseTooLargeException larger)

@@ -7,9 +7,12 @@ namespace Loom.Client.Connections;
 /// <summary>A socket that reports each read. A ping may wait behind a large response, whose bytes show life as well.</summary>
 internal sealed class HeardStream(Socket socket, Action heard) : NetworkStream(socket, ownsSocket: true)
 {
-    public static async ValueTask<Stream> ConnectAsync(IPEndPoint address, Action heard, CancellationToken token)
+    public static async ValueTask<Stream> ConnectAsync(EndPoint address, Action heard, CancellationToken token)
     {
-        Socket socket = new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        Socket socket =
+            address is IPEndPoint
+                ? new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
+                : new(address.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
             await socket.ConnectAsync(address, token).ConfigureAwait(false);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Security;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Loom.Client.Options;
 using Loom.Client.Protos;
 
 namespace Loom.Client.Connections;
@@ -40,9 +41,9 @@ internal sealed class ServerConnection : IDisposable
     private Task ping = Task.CompletedTask;
     private bool isDisposed;
 
-    public ServerConnection(Uri url, IPAddress address, SslClientAuthenticationOptions tls)
+    public ServerConnection(Uri url, EndPoint address, SslClientAuthenticationOptions tls)
     {
-        (Url, Address) = (url, new IPEndPoint(address, url.Port));
+        (Url, Address) = (url, address);
         SocketsHttpHandler handler = new()
         {
             // A proxy of the machine must not get the traffic of a database.
@@ -59,7 +60,7 @@ internal sealed class ServerConnection : IDisposable
             KeepAlivePingPolicy = HttpKeepAlivePingPolicy.WithActiveRequests,
         };
         channel = GrpcChannel.ForAddress(
-            url,
+            SocketUrl.Of(url)?.HttpUrl ?? url,
             new GrpcChannelOptions
             {
                 HttpHandler = handler,
@@ -73,7 +74,7 @@ internal sealed class ServerConnection : IDisposable
 
     public Uri Url { get; }
 
-    public IPEndPoint Address { get; }
+    public EndPoint Address { get; }
 
     /// <summary>For any service of the server.</summary>
     public CallInvoker Invoker { get; }

@@ -7,7 +7,7 @@ namespace Loom.Client.Connections;
 internal sealed class ServerList(ClientSettings settings)
 {
     // Credentials that were given for TLS never go to a port without it.
-    private readonly bool needsTls = settings.Endpoints.Any(url => url.Scheme == "https");
+    private readonly bool needsTls = settings.Endpoints.Any(ClientSettings.IsSecure);
     private Dictionary<Uri, string> datacenters = [];
 
     public void Learn(IReadOnlyList<MemberAddress> members)
@@ -20,7 +20,12 @@ internal sealed class ServerList(ClientSettings settings)
         datacenters = [];
         foreach (MemberAddress member in members)
         {
-            if (ClientSettings.UrlOf(member.ClientUrl, needsTls) is { } url && (!needsTls || url.Scheme == "https"))
+            // A member's socket is on that member's machine. The same path here may be any program's.
+            if (
+                !SocketUrl.IsMeant(member.ClientUrl)
+                && ClientSettings.UrlOf(member.ClientUrl, needsTls) is { } url
+                && (!needsTls || url.Scheme == "https")
+            )
             {
                 datacenters[url] = member.Datacenter;
             }

@@ -16,7 +16,7 @@ namespace Loom.Client.Connections;
 /// <param name="cluster">The cluster that the server must be in; 0: any.</param>
 /// <param name="last">The address to try last, among those of its name.</param>
 /// <param name="datacenter">Only a ready server in this datacenter counts. Null: any server does.</param>
-internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEndPoint? last, string? datacenter)
+internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPoint? last, string? datacenter)
 {
     private const string PeerPortHint = " If that is a peer port, name the client port instead, by default 2379.";
 
@@ -80,6 +80,11 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEnd
     /// <summary>Each address of a name is a server of its own: the system of a frozen one still accepts connections.</summary>
     private async Task<ServerConnection?> ResolveAsync(Uri url, CancellationToken token)
     {
+        if (SocketUrl.Of(url) is { } socket)
+        {
+            return await GreetAsync(url, socket.EndPoint, token).ConfigureAwait(false);
+        }
+
         IPAddress[] addresses;
         try
         {
@@ -95,14 +100,14 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEnd
 
         Random.Shared.Shuffle(addresses);
         return await RaceAsync(
-                [.. addresses.OrderBy(address => address.Equals(last?.Address))],
-                (address, race) => GreetAsync(url, address, race),
+                [.. addresses.OrderBy(address => address.Equals((last as IPEndPoint)?.Address))],
+                (address, race) => GreetAsync(url, new IPEndPoint(address, url.Port), race),
                 token
             )
             .ConfigureAwait(false);
     }
 
-    private async Task<ServerConnection?> GreetAsync(Uri url, IPAddress address, CancellationToken token)
+    private async Task<ServerConnection?> GreetAsync(Uri url, EndPoint address, CancellationToken token)
     {
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
         timeout.CancelAfter(GreetingTimeout);
@@ -168,7 +173,8 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, IPEnd
 
     private ServerConnection? Fail(Uri url, string why, LoomErrorCode code = LoomErrorCode.NoQuorum)
     {
-        failures.Enqueue((code, $"{url.Scheme}://{url.Authority} {why}"));
+        string name = SocketUrl.Of(url)?.ToString() ?? $"{url.Scheme}://{url.Authority}";
+        failures.Enqueue((code, $"{name} {why}"));
         return null;
     }
 }

@@ -29,13 +29,16 @@ internal sealed class ClientSettings(LoomClientOptions options)
 
     /// <summary>Null: the text is no address of a server.</summary>
     public static Uri? UrlOf(string? text, bool hasTls) =>
-        Uri.TryCreate(
+        SocketUrl.IsMeant(text) ? SocketUrl.Parse(text)?.Url
+        : Uri.TryCreate(
             text?.Contains("://", StringComparison.Ordinal) == true ? text : $"{(hasTls ? "https" : "http")}://{text}",
             UriKind.Absolute,
             out Uri? url
         ) && url is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "", Port: > 0 }
             ? url
-            : null;
+        : null;
+
+    public static bool IsSecure(Uri url) => url.Scheme is "https" or "unixs";
 
     /// <summary>The text has the form of a token, so it fits into a header.</summary>
     public static bool IsToken(string text) =>
@@ -52,7 +55,7 @@ internal sealed class ClientSettings(LoomClientOptions options)
             Uri? url = UrlOf(endpoint, options.Tls is not null);
             Require(url is not null, $"The endpoint '{endpoint}' is no address: write host:port or https://host:port.");
             Require(
-                url?.Scheme != "http" || options.Tls is null,
+                url is null || IsSecure(url) || options.Tls is null,
                 $"Tls is set, and the endpoint '{endpoint}' is not https: change one."
             );
         }
@@ -87,5 +90,7 @@ internal sealed class ClientSettings(LoomClientOptions options)
     /// <summary>Reads the files, so a renewed certificate counts from the next server on.</summary>
     /// <exception cref="TlsFileException">A file cannot be used.</exception>
     public SslClientAuthenticationOptions HandshakeWith(Uri url) =>
-        url.Scheme == "https" ? (Handshakes ?? new ClientHandshakes(tls)).With(url.IdnHost) : new();
+        IsSecure(url)
+            ? (Handshakes ?? new ClientHandshakes(tls)).With((SocketUrl.Of(url)?.HttpUrl ?? url).IdnHost)
+            : new();
 }

@@ -9,6 +9,7 @@ public sealed class LoomClientOptions
     /// <summary>
     /// The client URLs of some servers, such as <c>https://loom:2379</c>. A name may have several addresses. Without a
     /// scheme it is <c>https</c> if <see cref="Tls"/> is set, else <c>http</c>. Default <c>127.0.0.1:2379</c>.
+    /// <c>unix://PATH</c> is a Unix socket, and <c>unixs://PATH</c> one with TLS.
     /// </summary>
     public IReadOnlyList<string> Endpoints { get; set; } = ["127.0.0.1:2379"];
 

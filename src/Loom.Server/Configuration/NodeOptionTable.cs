@@ -6,7 +6,11 @@ namespace Loom.Server.Configuration;
 internal static class NodeOptionTable
 {
     public static TextOption ListenClientUrls { get; } =
-        new(nameof(ListenClientUrls), "http://127.0.0.1:2379", "where to serve clients (gRPC and HTTP on one port)");
+        new(
+            nameof(ListenClientUrls),
+            "http://127.0.0.1:2379",
+            "where to serve clients (gRPC and HTTP on one port); unix://PATH and unixs://PATH are Unix sockets"
+        );
 
     public static RangeOption<int> MaxConcurrentStreams { get; } =
         new(nameof(MaxConcurrentStreams), int.MaxValue, OptionText.Count, "most streams per client connection")

@@ -1,6 +1,7 @@
 using System.Net;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Tokens;
+using Loom.Client.Options;
 using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Options;
@@ -16,7 +17,11 @@ internal sealed record ServeSettings
     /// <summary>What the store of this node is opened with.</summary>
     public LoomOptions Store { get; init; } = new();
 
+    /// <summary>Those of <c>--listen-client-urls</c> that are http or https.</summary>
     public IReadOnlyList<string> ListenClientUrls { get; init; } = [NodeOptionTable.ListenClientUrls.Default];
+
+    /// <summary>The others of <c>--listen-client-urls</c>.</summary>
+    public IReadOnlyList<SocketUrl> ListenSockets { get; init; } = [];
 
     /// <summary>Where metrics and health checks are served alone.</summary>
     public IReadOnlyList<string> ListenMetricsUrls { get; init; } = [];
@@ -81,7 +86,7 @@ internal sealed record ServeSettings
     {
         IReadOnlyList<string> seeds = ObserverSettings.ReadSeeds(sources);
         (IReadOnlyList<InitialMember> cluster, InitialMember? self) = MemberList.Read(sources);
-        IReadOnlyList<string> listen = PeerUrl.CheckAll("--listen-client-urls", sources.Text("listen-client-urls"));
+        (IReadOnlyList<string> listen, SocketUrl[] sockets) = ClientUrls.Read(sources, "listen-client-urls");
         CheckListen("--listen-client-urls", listen);
         IReadOnlyList<string> listenMetrics = PeerUrl.CheckAll(
             "--listen-metrics-urls",
@@ -107,8 +112,12 @@ internal sealed record ServeSettings
         TlsSettings clientTls = new(sources, "", "client");
         TlsSettings peerTls = new(sources, "peer-", "peer");
         LoomOptions store = StoreSettings.Read(sources, cluster, self, limits);
-        TlsOptions? clients = clientTls.Of(listen, listenMetrics, store.DataDirectory);
-        store.AdvertiseClientUrls = Advertised(sources, listen);
+        TlsOptions? clients = clientTls.Of(
+            [.. listen, .. sockets.Select(socket => socket.ToString())],
+            listenMetrics,
+            store.DataDirectory
+        );
+        store.AdvertiseClientUrls = ClientUrls.Advertised(sources, listen, sockets);
         store.ListenPeerUrls = listenPeers;
         store.Seeds = seeds;
         store.PeerTls = !serves
@@ -122,6 +131,7 @@ internal sealed record ServeSettings
         {
             Store = store,
             ListenClientUrls = listen,
+            ListenSockets = sockets,
             ListenMetricsUrls = listenMetrics,
             Limits = limits,
             ExtensiveMetrics = sources.OneOf("metrics", "basic", "extensive") == "extensive",
@@ -226,21 +236,6 @@ internal sealed record ServeSettings
             "localhost" => "127.0.0.1",
             string host => host,
         };
-
-    /// <summary>A wildcard address means nothing to a client, so the machine's name stands in for it.</summary>
-    private static IReadOnlyList<string> Advertised(SettingSources sources, IReadOnlyList<string> listen) =>
-        sources.IsGiven("advertise-client-urls")
-            ? PeerUrl.CheckAll("--advertise-client-urls", sources.Text("advertise-client-urls"))
-            :
-            [
-                .. listen
-                    .Select(url =>
-                        new Uri(url) is { Host: "0.0.0.0" or "[::]" } wild
-                            ? $"{wild.Scheme}://{Dns.GetHostName()}:{wild.Port}"
-                            : url
-                    )
-                    .Distinct(StringComparer.Ordinal),
-            ];
 
     private static LogLevel Level(SettingSources sources) =>
         sources.Text("log-level").ToUpperInvariant() switch

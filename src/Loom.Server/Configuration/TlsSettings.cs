@@ -49,7 +49,8 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
 
     private bool IsGiven => sources.IsGiven(Name("cert-file"));
 
-    private static bool IsSecure(string url) => url.StartsWith("https:", StringComparison.Ordinal);
+    private static bool IsSecure(string url) =>
+        url.StartsWith("https:", StringComparison.Ordinal) || url.StartsWith("unixs:", StringComparison.Ordinal);
 
     private string Name(string name) =>
         name == "cert-allowed-hostname" && prefix.Length == 0 ? "client-cert-allowed-hostname" : prefix + name;
@@ -61,7 +62,7 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
             IsGiven || IsAuto
                 ? true
                 : throw new ConfigurationException(
-                    $"--{Name("cert-file")} and --{Name("key-file")} must be given for {secure}, which is https",
+                    $"--{Name("cert-file")} and --{Name("key-file")} must be given for {secure}, which is {secure.Split(':')[0]}",
                     $"name the two files, or a folder of loom certs init with --certs, or write http://; for a try: --{Name("auto-tls")}"
                 )
         );
@@ -147,13 +148,15 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
         {
             if (IsGiven)
             {
-                sources.Warn($"{url} is http, so --{Name("cert-file")} and --{Name("key-file")} are not used for it");
+                sources.Warn(
+                    $"{url} is {url.Split(':')[0]}, so --{Name("cert-file")} and --{Name("key-file")} are not used for it"
+                );
             }
 
             if (sources.IsOn(Name("client-cert-auth")))
             {
                 sources.Warn(
-                    $"{url} is http, so --{Name("client-cert-auth")} is not in force for it: clients need no certificate there"
+                    $"{url} is {url.Split(':')[0]}, so --{Name("client-cert-auth")} is not in force for it: clients need no certificate there"
                 );
             }
         }

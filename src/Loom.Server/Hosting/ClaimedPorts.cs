@@ -1,6 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using Loom.Client.Options;
 using Loom.Raft.Platform;
+using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;
 
@@ -19,14 +23,24 @@ internal sealed class ClaimedPorts : IDisposable
     /// <exception cref="SocketException">AddressAlreadyInUse: another node is about to open it.</exception>
     public void Add(IPEndPoint endpoint)
     {
-        if (!NativeCalls.IsLinux || endpoint.Port == 0)
+        if (endpoint.Port != 0)
         {
-            return;
+            Claim($"loom client port {endpoint}");
         }
+    }
 
-        Socket name = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        names.Add(name);
-        name.Bind(new UnixDomainSocketEndPoint(NativeCalls.AbstractSocketName($"loom client port {endpoint}")));
+    /// <exception cref="ConfigurationException">Another node is about to open it.</exception>
+    public void Add(SocketUrl socket)
+    {
+        try
+        {
+            // The path itself may be too long for a name.
+            Claim($"loom client socket {Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(socket.Path)))}");
+        }
+        catch (SocketException)
+        {
+            throw SocketFile.InUse(socket);
+        }
     }
 
     public void Dispose()
@@ -34,6 +48,16 @@ internal sealed class ClaimedPorts : IDisposable
         foreach (Socket name in names)
         {
             name.Dispose();
+        }
+    }
+
+    private void Claim(string text)
+    {
+        if (NativeCalls.IsLinux)
+        {
+            Socket name = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+            names.Add(name);
+            name.Bind(new UnixDomainSocketEndPoint(NativeCalls.AbstractSocketName(text)));
         }
     }
 }

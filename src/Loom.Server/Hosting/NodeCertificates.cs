@@ -26,7 +26,7 @@ internal static class NodeCertificates
             AutoCertificates.Ensure(
                 settings.Store.DataDirectory,
                 options,
-                settings.ListenClientUrls,
+                [.. settings.ListenClientUrls, .. settings.ListenSockets.Select(socket => socket.HttpUrl.AbsoluteUri)],
                 settings.SelfSignedYears
             );
         }

@@ -17,7 +17,10 @@ internal static class NodePortReport
             Certificates = CertificateReport.Read("client", settings.ClientTls),
             Settings = new SortedDictionary<string, string>(StringComparer.Ordinal)
             {
-                ["listen-client-urls"] = string.Join(',', settings.ListenClientUrls),
+                ["listen-client-urls"] = string.Join(
+                    ',',
+                    [.. settings.ListenClientUrls, .. settings.ListenSockets.Select(socket => socket.ToString())]
+                ),
                 ["listen-metrics-urls"] = string.Join(',', settings.ListenMetricsUrls),
                 ["max-request-bytes"] = OptionText.Count(settings.Limits.MaxRequestBytes),
                 ["answer-memory-bytes"] = OptionText.Count(settings.Limits.ResponseMemoryBytes),

@@ -7,6 +7,7 @@ using Loom.AspNetCore.Etcd.Gateway;
 using Loom.AspNetCore.Health;
 using Loom.AspNetCore.Hosting;
 using Loom.AspNetCore.Metrics;
+using Loom.Client.Options;
 using Loom.Server.Configuration;
 using Loom.Store;
 using Loom.Store.Options;
@@ -177,7 +178,18 @@ internal sealed class NodeServer : IAsyncDisposable
                 listener.Start();
             }
 
+            foreach (SocketUrl socket in settings.ListenSockets)
+            {
+                claimed.Add(socket);
+                SocketFile.RequireFree(socket);
+            }
+
             return claimed;
+        }
+        catch (ConfigurationException)
+        {
+            claimed.Dispose();
+            throw;
         }
         catch (SocketException exception)
         {
@@ -220,9 +232,14 @@ internal sealed class NodeServer : IAsyncDisposable
             throw CannotBind(exception, settings);
         }
 
+        // Kestrel writes a socket as http://unix:/path, which no client of etcd reads.
         application.Services.GetRequiredService<NodeAddresses>().Bound =
         [
-            .. application.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses,
+            .. application
+                .Services.GetRequiredService<IServer>()
+                .Features.Get<IServerAddressesFeature>()!
+                .Addresses.Where(address => !BindingAddress.Parse(address).IsUnixPipe),
+            .. settings.ListenSockets.Select(socket => socket.ToString()),
         ];
     }
 
@@ -267,19 +284,46 @@ internal sealed class NodeServer : IAsyncDisposable
                     : settings.KeepAliveTimeout;
         }
 
+        Listen(kestrel, settings, tls, connections);
+    }
+
+    private static void Listen(
+        KestrelServerOptions kestrel,
+        ServeSettings settings,
+        TlsPort? tls,
+        ClientConnections connections
+    )
+    {
         OnePort port = new(connections);
         foreach (string url in settings.ListenClientUrls.Concat(settings.ListenMetricsUrls))
         {
             Uri uri = new(url);
-            void Use(ListenOptions listen)
+            Action<ListenOptions> use = Use(uri.Scheme == "https", settings.ListenMetricsUrls.Contains(url));
+            if (uri.Host == "localhost")
+            {
+                kestrel.ListenLocalhost(uri.Port, use);
+            }
+            else
+            {
+                kestrel.Listen(IPAddress.Parse(uri.Host.Trim('[', ']')), uri.Port, use);
+            }
+        }
+
+        foreach (SocketUrl socket in settings.ListenSockets)
+        {
+            kestrel.ListenUnixSocket(socket.Path, Use(socket.IsSecure, isForMetrics: false));
+        }
+
+        Action<ListenOptions> Use(bool isSecure, bool isForMetrics) =>
+            listen =>
             {
                 listen.Protocols = HttpProtocols.Http1AndHttp2;
-                if (settings.ListenMetricsUrls.Contains(url))
+                if (isForMetrics)
                 {
                     listen.Use(MetricsPort.Mark);
                 }
 
-                if (uri.Scheme == "https")
+                if (isSecure)
                 {
                     tls!.Use(listen, connections);
                 }
@@ -289,22 +333,19 @@ internal sealed class NodeServer : IAsyncDisposable
                 }
 
                 listen.Use(next => connection => GracefulClose.RunAsync(next, connection));
-            }
-
-            if (uri.Host == "localhost")
-            {
-                kestrel.ListenLocalhost(uri.Port, Use);
-            }
-            else
-            {
-                kestrel.Listen(IPAddress.Parse(uri.Host.Trim('[', ']')), uri.Port, Use);
-            }
-        }
+            };
     }
 
     private static ConfigurationException CannotBind(Exception exception, ServeSettings settings)
     {
-        string urls = string.Join(" and ", settings.ListenClientUrls.Concat(settings.ListenMetricsUrls));
+        string urls = string.Join(
+            " and ",
+            [
+                .. settings.ListenClientUrls,
+                .. settings.ListenMetricsUrls,
+                .. settings.ListenSockets.Select(socket => socket.ToString()),
+            ]
+        );
         SocketError? error = (exception.GetBaseException() as SocketException)?.SocketErrorCode;
         return error switch
         {

@@ -41,6 +41,12 @@ public sealed record RangeQuery(KeyRange Range)
     /// </summary>
     public long MaxBytes { get; init; }
 
+    /// <summary>
+    /// For pages in key order: the result counts only its own pairs, and its More means that there may be more. At an
+    /// older revision each page would walk the rest of the range to count it.
+    /// </summary>
+    internal bool SkipsCount { get; init; }
+
     /// <summary>One of the four filters by revision is set.</summary>
     internal bool IsFiltered =>
         (MinModRevision.Number | MaxModRevision.Number | MinCreateRevision.Number | MaxCreateRevision.Number) != 0;

@@ -9,7 +9,7 @@ internal static class PeerUrl
         if (text.StartsWith("unix", StringComparison.OrdinalIgnoreCase))
         {
             throw new ConfigurationException(
-                $"{setting} has {text}, and Unix sockets are not served",
+                $"{setting} has {text}, and only clients can use Unix sockets (--listen-client-urls)",
                 "write http://host:port"
             );
         }

@@ -51,12 +51,12 @@ internal static class RangeRule
 
         List<KeyValue> pairs = [];
         bool isAll = RangeReads.InKeyOrder(query, state, pairs);
-        long count = isAll ? pairs.Count : state.Count(query.Range, query.Revision.Number);
+        long count = isAll || query.SkipsCount ? pairs.Count : state.Count(query.Range, query.Revision.Number);
         return new RangeResult
         {
             Revision = revision,
             Pairs = pairs,
-            More = count > pairs.Count,
+            More = query.SkipsCount ? !isAll : count > pairs.Count,
             Count = count,
         };
     }

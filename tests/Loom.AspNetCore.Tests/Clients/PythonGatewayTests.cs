@@ -10,13 +10,14 @@ namespace Loom.AspNetCore.Tests.Clients;
 [TestFixture]
 internal sealed class PythonGatewayTests
 {
-    [Test]
+    [TestCase(EtcdRelease.V34)]
+    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
     [Category(Tier.Slow)]
-    public async Task Python3_etcd3gw_cannot_tell_the_node_from_etcd()
+    public async Task Python3_etcd3gw_cannot_tell_the_node_from_etcd(EtcdRelease release)
     {
         string python = Interop.RequirePython("etcd3gw", "python3-etcd3gw");
         string script = Path.Combine(TestContext.CurrentContext.TestDirectory, "Clients/etcd3gw_calls.py");
-        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         string directory = Directory.CreateTempSubdirectory("loom-python-").FullName;
         int port = TestSupport.FreePorts.Take();
         using (

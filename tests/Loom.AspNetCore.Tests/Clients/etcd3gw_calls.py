@@ -83,7 +83,8 @@ show("watch of a larger value", len(next(events)["kv"]["value"]))
 cancel()
 
 show("members", [(sorted(set(m) - {"peerURLs"}), m["name"]) for m in client.members()])
-show("status", sorted(set(client.status()) - {"dbSizeInUse"}))
+FIELDS_OF_3_6 = {"storageVersion", "dbSizeQuota", "downgradeInfo"}
+show("status", sorted(set(client.status()) - {"dbSizeInUse"} - FIELDS_OF_3_6))
 try:
     client.put("x", "1", lease=lease)
 except Exception as exception:

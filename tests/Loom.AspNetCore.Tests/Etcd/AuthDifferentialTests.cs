@@ -10,7 +10,7 @@ namespace Loom.AspNetCore.Tests.Etcd;
 
 /// <summary>
 /// Goal: who may do what is as in etcd, in combinations that nobody thought of. Method: the same random calls of
-/// several users, among them those that change users and roles, at a real etcd 3.4.23 and at the node; every response and
+/// several users, among them those that change users and roles, at a real etcd and at the node; every response and
 /// error is compared, and the hash of the history at the end. Left out is what the two do differently by choice
 /// (docs/reference/etcd-compatibility.md).
 /// </summary>
@@ -21,14 +21,17 @@ internal sealed class AuthDifferentialTests
     private static readonly string[] Users = ["ann", "bob", "cid"];
     private static readonly string[] Roles = ["r", "s", "t"];
 
-    [TestCase(1)]
-    [TestCase(2, Category = Tier.Full)]
-    [TestCase(3, Category = Tier.Full)]
-    [TestCase(4, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V34, 1)]
+    [TestCase(EtcdRelease.V34, 2, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V34, 3, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V34, 4, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35, 5)]
+    [TestCase(EtcdRelease.V35, 6, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35, 7, Category = Tier.Full)]
     [Category(Tier.Slow)]
-    public async Task Random_calls_of_users_have_etcd_s_answers(int seed)
+    public async Task Random_calls_of_users_have_etcd_s_answers(EtcdRelease release, int seed)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync("--bcrypt-cost", "4");
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--bcrypt-cost", "4");
         await using ServedNode node = await ServedNode.StartAsync();
         Pair both = new(etcd.Channel.CreateCallInvoker(), node.Channel.CreateCallInvoker());
         Draw draw = new(seed);

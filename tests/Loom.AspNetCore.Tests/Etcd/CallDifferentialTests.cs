@@ -17,23 +17,25 @@ namespace Loom.AspNetCore.Tests.Etcd;
 [TestFixture]
 internal sealed class CallDifferentialTests
 {
-    [Test]
-    public async Task Random_calls_get_etcd_s_answers()
+    [TestCase(EtcdRelease.V34)]
+    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    public async Task Random_calls_get_etcd_s_answers(EtcdRelease release)
     {
         int seed = Number("LOOM_SEED", Random.Shared.Next());
         int calls = Number("LOOM_CALLS", TestRun.RequiresPrograms ? 6_000 : 600);
         TestContext.Out.WriteLine($"LOOM_SEED={seed}");
-        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         await using ServedNode node = await ServedNode.StartAsync();
         CallInvoker[] servers = [etcd.Channel.CreateCallInvoker(), node.Channel.CreateCallInvoker()];
         RandomCalls random = new(seed);
         long revision = 1,
             compacted = -1;
+        HashSet<long> compactions = [];
         int refused = 0;
         for (int call = 0; call < calls; call++)
         {
             IMessage request = call == calls - 1 ? new HashKVRequest() : random.Next(revision, compacted);
-            if (Deviates(request, compacted))
+            if (Deviates(request, release == EtcdRelease.V34 ? [compacted] : compactions))
             {
                 continue;
             }
@@ -46,8 +48,10 @@ internal sealed class CallDifferentialTests
             );
             revision = Math.Max(revision, responses[1].Revision);
             refused += responses[1].Revision == 0 ? 1 : 0;
-            compacted =
-                request is CompactionRequest compaction && responses[1].Revision > 0 ? compaction.Revision : compacted;
+            if (request is CompactionRequest compaction && responses[1].Revision > 0)
+            {
+                compactions.Add(compacted = compaction.Revision);
+            }
         }
 
         Assert.That(revision, Is.GreaterThan(calls / 5), "the calls did something");
@@ -55,11 +59,11 @@ internal sealed class CallDifferentialTests
     }
 
     /// <summary>
-    /// Where etcd 3.4 and late 3.5 differ, by docs/reference/etcd-compatibility.md: HashKV at the compacted revision is
-    /// refused by the first and answered by the second, and by us.
+    /// By docs/reference/etcd-compatibility.md: 3.4 refuses HashKV at the compacted revision. At the revision of a recent
+    /// compaction, 3.5 returns the hash that it took before that compaction.
     /// </summary>
-    private static bool Deviates(IMessage request, long compacted) =>
-        request is HashKVRequest { Revision: > 0 } hash && hash.Revision == compacted;
+    private static bool Deviates(IMessage request, HashSet<long> compactions) =>
+        request is HashKVRequest { Revision: > 0 } hash && compactions.Contains(hash.Revision);
 
     private static int Number(string variable, int otherwise) =>
         int.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out int given)

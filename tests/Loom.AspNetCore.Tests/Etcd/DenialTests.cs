@@ -67,6 +67,18 @@ internal sealed class DenialTests
                 Needs.Permission,
                 "further than the permission"
             ),
+            new("RangeStream", new RangeRequest { Key = B("z") }, Needs.Permission),
+            new(
+                "RangeStream",
+                new RangeRequest
+                {
+                    Key = B("a/"),
+                    RangeEnd = B("\0"),
+                    Limit = 1,
+                },
+                Needs.Permission,
+                "further than the permission"
+            ),
             new("Put", new PutRequest { Key = B("z") }, Needs.Permission),
             new(
                 "Put",
@@ -586,16 +598,21 @@ internal sealed class DenialTests
     private Task<Status> RunAsync(Row row, string? token)
     {
         CallInvoker invoker = node.Channel.CreateCallInvoker();
-        return RunAsync(row.Request, token is null ? invoker : As(invoker, "token", token));
+        return CallAsync(row, token is null ? invoker : As(invoker, "token", token));
     }
 
-    private static async Task<Status> RunAsync(IMessage request, CallInvoker invoker)
+    private static async Task<Status> CallAsync(Row row, CallInvoker invoker)
     {
         try
         {
-            return request is WatchRequest watch
-                ? await WatchAsync(watch, invoker)
-                : await SucceedAsync(Transcript.CallAsync(invoker, request));
+            return row switch
+            {
+                { Request: WatchRequest watch } => await WatchAsync(watch, invoker),
+                { Method: "RangeStream", Request: RangeRequest range } => await SucceedAsync(
+                    RangeStreamTests.MergeAsync(new KV.KVClient(invoker).RangeStream(range))
+                ),
+                _ => await SucceedAsync(Transcript.CallAsync(invoker, row.Request)),
+            };
         }
         catch (RpcException exception)
         {

@@ -38,6 +38,21 @@ internal sealed class EtcdVersionTests
         );
     }
 
+    [Test]
+    public async Task The_fields_of_3_6_are_filled()
+    {
+        await using TestNode node = await TestNode.StartAsync(options: new Store.LoomOptions { QuotaBytes = 5 << 20 });
+        await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
+        Maintenance.MaintenanceClient maintenance = new(node.Channel);
+        StatusResponse status = await maintenance.StatusAsync(new StatusRequest());
+        Assert.That(
+            (status.StorageVersion, status.DbSizeQuota, status.DowngradeInfo),
+            Is.EqualTo(("3.5.0", 5L << 20, new DowngradeInfo()))
+        );
+        Assert.That((await maintenance.HashKVAsync(new HashKVRequest())).HashRevision, Is.EqualTo(2));
+        Assert.That((await maintenance.HashKVAsync(new HashKVRequest { Revision = 1 })).HashRevision, Is.EqualTo(1));
+    }
+
     /// <summary>Clients parse it as three numbers.</summary>
     [Test]
     public void Only_three_numbers_are_a_version(

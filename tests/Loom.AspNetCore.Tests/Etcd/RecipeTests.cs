@@ -24,10 +24,11 @@ internal sealed class RecipeTests
 {
     private static CallOptions Timeout => new(deadline: DateTime.UtcNow.AddMinutes(5));
 
-    [Test]
-    public async Task Calls_that_wait_have_the_same_story_as_on_etcd()
+    [TestCase(EtcdRelease.V34)]
+    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    public async Task Calls_that_wait_have_the_same_story_as_on_etcd(EtcdRelease release)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         await using TestNode node = await TestNode.StartAsync();
         Assert.That(await StoryAsync(node.Channel), Is.EqualTo(await StoryAsync(etcd.Channel)));
     }
@@ -218,10 +219,11 @@ internal sealed class RecipeTests
         follower.Kill();
     }
 
-    [Test]
-    public async Task The_gateway_answers_as_etcds()
+    [TestCase(EtcdRelease.V34)]
+    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    public async Task The_gateway_answers_as_etcds(EtcdRelease release)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         await using TestNode node = await TestNode.StartAsync(settings => settings with { Cors = ["*"] });
         GatewayRequest[] requests =
         [
@@ -254,8 +256,8 @@ internal sealed class RecipeTests
             new("who leads", "/v3/election/leader", """{"name":"ZQ=="}"""),
         ];
         TranscriptTests.Compare(
-            await GatewayTranscript.RecordAsync(node.Endpoint, requests),
-            await GatewayTranscript.RecordAsync(etcd.Endpoint, requests)
+            await GatewayTranscript.RecordAsync(node.Endpoint, requests, forAnyGateway: release == EtcdRelease.V35),
+            await GatewayTranscript.RecordAsync(etcd.Endpoint, requests, forAnyGateway: release == EtcdRelease.V35)
         );
     }
 
@@ -279,10 +281,11 @@ internal sealed class RecipeTests
         await Wait.UntilAsync(async () => (await node.Kv.RangeAsync(Prefix("a/"))).Count == 1);
     }
 
-    [Test]
-    public async Task With_authentication_the_keys_of_the_line_need_permission_as_on_etcd()
+    [TestCase(EtcdRelease.V34)]
+    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    public async Task With_authentication_the_keys_of_the_line_need_permission_as_on_etcd(EtcdRelease release)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         await using TestNode node = await TestNode.StartAsync(options: new LoomOptions { PasswordCost = 4 });
         Assert.That(await DenialsAsync(node.Channel), Is.EqualTo(await DenialsAsync(etcd.Channel)));
 

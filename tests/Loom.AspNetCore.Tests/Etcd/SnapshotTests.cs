@@ -26,6 +26,7 @@ internal sealed class SnapshotTests
         await foreach (SnapshotResponse response in call.ResponseStream.ReadAllAsync())
         {
             remaining.Add(response.RemainingBytes);
+            Assert.That(response.Version, Is.EqualTo("3.5.0"));
             response.Blob.WriteTo(archive);
             Assert.That(response.Blob.Length, Is.LessThanOrEqualTo(32 * 1024));
         }

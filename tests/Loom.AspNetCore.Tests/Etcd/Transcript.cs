@@ -79,7 +79,7 @@ internal static partial class Transcript
             DeleteRangeRequest delete => await kv.DeleteRangeAsync(delete, options),
             TxnRequest txn => await kv.TxnAsync(txn, options),
             CompactionRequest compaction => await kv.CompactAsync(compaction, options),
-            HashKVRequest hash => await maintenance.HashKVAsync(hash, options),
+            HashKVRequest hash => WithoutHashRevision(hash, await maintenance.HashKVAsync(hash, options)),
             MoveLeaderRequest move => await maintenance.MoveLeaderAsync(move, options),
             LeaseGrantRequest grant => await lease.LeaseGrantAsync(grant, options),
             LeaseRevokeRequest revoke => await lease.LeaseRevokeAsync(revoke, options),
@@ -163,6 +163,13 @@ internal static partial class Transcript
     /// </summary>
     private static AlarmResponse WithoutHeader(AlarmResponse response) =>
         new() { Alarms = { response.Alarms.OrderBy(alarm => (alarm.Alarm, alarm.MemberID)) } };
+
+    /// <summary>That field came with 3.6. A server that sends it must name the revision that was asked for.</summary>
+    private static HashKVResponse WithoutHashRevision(HashKVRequest request, HashKVResponse response)
+    {
+        long asked = request.Revision > 0 ? request.Revision : response.Header.Revision;
+        return response.HashRevision == asked ? new(response) { HashRevision = 0 } : response;
+    }
 
     /// <summary>Everything else in it is each server's own.</summary>
     private static StatusResponse OnlyErrors(StatusResponse response) =>

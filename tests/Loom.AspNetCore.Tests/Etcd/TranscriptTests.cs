@@ -40,6 +40,14 @@ internal sealed class TranscriptTests
         Compare(now, Recorded(script));
     }
 
+    [TestCaseSource(nameof(Scripts))]
+    [Category(Tier.Full)]
+    public async Task Etcd_3_5_answers_as_recorded(string script)
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35, "--bcrypt-cost", "4");
+        Compare(await Transcript.RecordAsync(etcd.Channel.CreateCallInvoker(), Calls(script)), Recorded(script));
+    }
+
     /// <summary>
     /// Late etcd 3.5 hashes at the compacted revision itself; 3.4, which the record is from, refuses.
     /// </summary>

@@ -10,20 +10,22 @@ namespace Loom.AspNetCore.Tests.Etcd;
 /// <summary>
 /// The same random writes, compactions and watches at a real etcd and at this node: what each watch is told must be the
 /// same, event by event with all fields, whatever was put into one message.
-/// Left out is what 3.4 does otherwise than late 3.5, by name: negative start revisions, progress requests, and a start
-/// exactly at the compacted revision (a tombstone there is gone).
+/// Only 3.5 gets negative start revisions, and a start exactly at the compacted revision: 3.4 has lost a tombstone there.
+/// Progress requests are left out, because their responses depend on time.
 /// </summary>
 [TestFixture]
 internal sealed class WatchDifferentialTests
 {
     private const int Calls = 400;
 
-    [TestCase(1)]
-    [TestCase(2, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V34, 1)]
+    [TestCase(EtcdRelease.V34, 2, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35, 3, Category = Tier.Full)]
+    [TestCase(EtcdRelease.V35, 4, Category = Tier.Full)]
     [Category(Tier.Slow)]
-    public async Task Watches_are_told_what_etcd_tells(int seed)
+    public async Task Watches_are_told_what_etcd_tells(EtcdRelease release, int seed)
     {
-        using EtcdProcess etcd = await EtcdProcess.StartAsync();
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
         await using ServedNode node = await ServedNode.StartAsync();
         using Side theirs = new(etcd.Channel),
             ours = new(node.Channel);
@@ -36,7 +38,7 @@ internal sealed class WatchDifferentialTests
             switch (random.Next(20))
             {
                 case 0 or 1:
-                    WatchCreateRequest create = Create(random, revision, compacted);
+                    WatchCreateRequest create = Create(random, revision, compacted, release);
                     string created = await theirs.CreateAsync(create);
                     Assert.That(await ours.CreateAsync(create.Clone()), Is.EqualTo(created), create.ToString());
                     if (!created.Contains("canceled", StringComparison.Ordinal) && create.StartRevision >= compacted)
@@ -86,7 +88,7 @@ internal sealed class WatchDifferentialTests
         Assert.That(ours.Told(), Is.EqualTo(theirs.Told()));
     }
 
-    private static WatchCreateRequest Create(Random random, long revision, long compacted)
+    private static WatchCreateRequest Create(Random random, long revision, long compacted, EtcdRelease release)
     {
         string start = Key(random);
         WatchCreateRequest request = new()
@@ -106,7 +108,19 @@ internal sealed class WatchDifferentialTests
             ),
             StartRevision = random.Next(3) == 0 ? 0 : random.NextInt64(1, revision + 4),
         };
-        if (request.StartRevision == compacted)
+        if (release == EtcdRelease.V35)
+        {
+            request.StartRevision = random.Next(8) switch
+            {
+                0 => compacted,
+                1 => -2,
+                _ => request.StartRevision,
+            };
+
+            // Of an event at the compacted revision the node may still know the previous pair, and etcd does not.
+            request.PrevKv &= request.StartRevision != compacted;
+        }
+        else if (request.StartRevision == compacted)
         {
             request.StartRevision = 0;
         }

@@ -134,6 +134,26 @@ internal sealed class KubeApiServer : IDisposable
         }
     }
 
+    /// <summary>Gets a path, and repeats that while it fails.</summary>
+    public async Task<JsonNode> ReadAsync(string path) => (await UntilAsync(path, response => response.IsSuccess)).Json;
+
+    /// <summary>Creates an item, and repeats that while it fails. An earlier try may have created it.</summary>
+    public async Task<JsonNode> EnsureAsync(string collection, JsonNode item)
+    {
+        KubeResponse created = await Wait.UntilAsync(
+            () => CreateAsync(collection, item),
+            response => response.IsSuccess || response.Status == HttpStatusCode.Conflict
+        );
+        return created.IsSuccess ? created.Json : await ReadAsync($"{collection}/{item.Name()}");
+    }
+
+    /// <summary>Deletes an item, and repeats that while it fails.</summary>
+    public Task RemoveAsync(string path) =>
+        Wait.UntilAsync(
+            () => DeleteAsync(path),
+            response => response.IsSuccess || response.Status == HttpStatusCode.NotFound
+        );
+
     /// <summary>Gets a path until the response is good. The test fails at once if the API server has ended.</summary>
     public Task<KubeResponse> UntilAsync(string path, Func<KubeResponse, bool> isGood) =>
         Wait.UntilAsync(
@@ -153,11 +173,20 @@ internal sealed class KubeApiServer : IDisposable
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
-        using Stream events = await http.GetStreamAsync(
+        using HttpResponseMessage response = await http.GetAsync(
             new Uri($"{collection}?watch=true&resourceVersion={resourceVersion}", UriKind.Relative),
+            HttpCompletionOption.ResponseHeadersRead,
             cancellationToken
         );
-        using StreamReader reader = new(events);
+        if (response.StatusCode == HttpStatusCode.TooManyRequests)
+        {
+            // The API server is rebuilding its cache.
+            yield break;
+        }
+
+        using StreamReader reader = new(
+            await response.EnsureSuccessStatusCode().Content.ReadAsStreamAsync(cancellationToken)
+        );
         while (await reader.ReadLineAsync(cancellationToken) is { } line)
         {
             yield return JsonNode.Parse(line)!;

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
+using Grpc.Core;
 using Loom.Store;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
@@ -47,6 +48,23 @@ internal static class RequestTranslation
             MaxCreateRevision = new Revision(request.MaxCreateRevision),
             MaxBytes = maxBytes,
         };
+    }
+
+    public static RangeQuery StreamedRange(Wire.RangeRequest request)
+    {
+        RangeQuery query = Range(request);
+        string? unsupported =
+            query.SortTarget != SortTarget.Key || query.SortOrder == SortOrder.Descend ? "custom sort orders"
+            : query.IsFiltered ? "revision filters"
+            : null;
+        return unsupported is null
+            ? query with
+            {
+                SortOrder = SortOrder.None,
+            }
+            : throw new RpcException(
+                new Status(StatusCode.Unimplemented, $"RangeStream does not support {unsupported}")
+            );
     }
 
     public static PutOperation Put(Wire.PutRequest request)

@@ -134,7 +134,7 @@ internal static class ResponseTranslation
 
     private static Wire.ResponseHeader RevisionOnly(Revision revision) => new() { Revision = revision.Number };
 
-    private static void Fill(RepeatedField<Wire.KeyValue> target, IReadOnlyList<KeyValue> pairs)
+    public static void Fill(RepeatedField<Wire.KeyValue> target, IReadOnlyList<KeyValue> pairs)
     {
         target.Capacity = pairs.Count;
         for (int i = 0; i < pairs.Count; i++)

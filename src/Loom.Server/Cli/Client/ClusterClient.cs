@@ -143,6 +143,11 @@ internal sealed class ClusterClient(NodeClient node) : IAsyncDisposable
 
     private Uri? UrlOf(string endpoint)
     {
+        if (SocketUrl.Parse(endpoint) is { } socket)
+        {
+            return socket.Url;
+        }
+
         Uri address = new(NodeClient.Address(endpoint, node.Tls.IsAsked));
         return ClientSettings.UrlOf($"{address.Scheme}://{address.Authority}", hasTls: false);
     }

@@ -2,6 +2,8 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Connections;
+using Loom.Client.Options;
 using Loom.Raft.Options;
 using Loom.Server.Errors;
 
@@ -66,7 +68,7 @@ internal sealed class NodeClient : IDisposable
             throw CommandException.Usage("no endpoint is given", "write --endpoints host:port,host:port");
         }
 
-        foreach (string part in parts)
+        foreach (string part in parts.Where(part => SocketUrl.Parse(part) is null))
         {
             if (
                 !Uri.TryCreate(Address(part, hasTlsOptions: false), UriKind.Absolute, out Uri? uri)
@@ -76,7 +78,7 @@ internal sealed class NodeClient : IDisposable
             {
                 throw CommandException.Usage(
                     $"'{part}' is not an endpoint",
-                    "write host:port, http://host:port or https://host:port"
+                    "write host:port, http://host:port or https://host:port; for a Unix socket, unix:///path"
                 );
             }
         }
@@ -199,7 +201,8 @@ internal sealed class NodeClient : IDisposable
     /// <param name="timeout">Of a call. Connecting ends a little earlier, so that the caller learns that nothing was sent.</param>
     public static GrpcChannel Open(string endpoint, ClientTls tls, TimeSpan timeout)
     {
-        Uri address = new(Address(endpoint, tls));
+        SocketUrl? socket = SocketUrl.Parse(endpoint);
+        Uri address = socket?.HttpUrl ?? new(Address(endpoint, tls));
         return GrpcChannel.ForAddress(
             address,
             new GrpcChannelOptions
@@ -215,6 +218,9 @@ internal sealed class NodeClient : IDisposable
                     ConnectTimeout = TimeSpan.FromMilliseconds(
                         Math.Clamp(timeout.TotalMilliseconds * 0.9, 1, int.MaxValue)
                     ),
+                    ConnectCallback = socket is null
+                        ? null
+                        : (_, token) => HeardStream.ConnectAsync(socket.EndPoint, static () => { }, token),
                     EnableMultipleHttp2Connections = true,
                     SslOptions = tls.Handshakes.With(address.Host.Trim('[', ']')),
                 },
@@ -241,7 +247,8 @@ internal sealed class NodeClient : IDisposable
     }
 
     public bool IsSecure(string endpoint) =>
-        Address(endpoint, Tls).StartsWith("https:", StringComparison.OrdinalIgnoreCase);
+        SocketUrl.Parse(endpoint)?.IsSecure
+        ?? Address(endpoint, Tls).StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>The URL of an endpoint. One without a scheme is https if any option of TLS is given.</summary>
     public static string Address(string endpoint, bool hasTlsOptions) =>

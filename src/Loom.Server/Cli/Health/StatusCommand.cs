@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Health;
+using Loom.Client.Options;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Members;
 using Loom.Server.Cli.Output;
@@ -275,7 +276,8 @@ internal static class StatusCommand
     private static string Role(StatusRow row, StatusSurvey survey, CommandSession session) =>
         row.Own switch
         {
-            null when survey.IsHeard(row) && row.Member.ClientUrls.Count == 0 => $"{row.Member.Role}, no client port",
+            null when survey.IsHeard(row) && row.Member.ClientUrls.All(SocketUrl.IsMeant) =>
+                $"{row.Member.Role}, no client port",
             null when survey.IsHeard(row) && !row.Member.ClientUrls.Any(session.Client.MayFollow) =>
                 $"{row.Member.Role}, not asked without TLS",
             null => $"{row.Member.Role}, no response",

@@ -22,6 +22,17 @@ internal static class GatewayScript
     public static IEnumerable<GatewayRequest> Requests() =>
         [.. Kv(), .. Bodies(), .. Leases(), .. Watches(), .. Rest(), .. Paths(), .. Users(), .. Enabled()];
 
+    /// <summary>
+    /// Requests as clients send them, because the response to others depends on the version of grpc-gateway. Left out is
+    /// the request for progress too: etcd 3.5 may respond to it before it says that the watch is created.
+    /// </summary>
+    public static IEnumerable<GatewayRequest> WellFormed()
+    {
+        string[] leftOut = ["junk", "a bad id", "without a request", "for progress"];
+        GatewayRequest[] all = [.. Kv(), .. Leases(), .. Watches(), .. Users()];
+        return all.Where(request => !leftOut.Any(end => request.Title.EndsWith(end, StringComparison.Ordinal)));
+    }
+
     private static IEnumerable<GatewayRequest> Kv() =>
         [
             new("put", "/v3/kv/put", """{"key":"YQ==","value":"MQ=="}"""),

@@ -10,7 +10,14 @@ namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 /// </summary>
 internal static partial class GatewayTranscript
 {
-    public static async Task<string> RecordAsync(string endpoint, IEnumerable<GatewayRequest> script)
+    /// <param name="endpoint">host:port.</param>
+    /// <param name="script">The requests.</param>
+    /// <param name="forAnyGateway">Leaves out where versions 1 and 2 of grpc-gateway differ. Debian builds etcd 3.5 with 2.</param>
+    public static async Task<string> RecordAsync(
+        string endpoint,
+        IEnumerable<GatewayRequest> script,
+        bool forAnyGateway = false
+    )
     {
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false })
         {
@@ -29,13 +36,13 @@ internal static partial class GatewayTranscript
                 .Append(' ')
                 .Append(request.Body?.ReplaceLineEndings("\\n"))
                 .Append('\n');
-            text.Append(await RespondAsync(http, request)).Append("\n\n");
+            text.Append(await RespondAsync(http, request, forAnyGateway)).Append("\n\n");
         }
 
         return text.ToString();
     }
 
-    private static async Task<string> RespondAsync(HttpClient http, GatewayRequest request)
+    private static async Task<string> RespondAsync(HttpClient http, GatewayRequest request, bool forAnyGateway)
     {
         using HttpRequestMessage message = new(new HttpMethod(request.Method), request.Path);
         if (request.Body is not null)
@@ -57,9 +64,18 @@ internal static partial class GatewayTranscript
             : "";
         string body =
             request.Lines == 0 ? await response.Content.ReadAsStringAsync() : await LinesAsync(response, request.Lines);
+        int status = (int)response.StatusCode;
+        if (forAnyGateway)
+        {
+            // Version 2 may put a space behind a comma, has no field "error", and says 400 for FailedPrecondition.
+            body = ErrorOfVersion1()
+                .Replace(body.Replace(", ", ",", StringComparison.Ordinal), """{"code":$2,"message":$1}""");
+            status = status == 412 ? 400 : status;
+        }
+
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{(int)response.StatusCode} {response.Content.Headers.ContentType}{how} origin={origin}\n{Mask(body).TrimEnd()}"
+            $"{status} {response.Content.Headers.ContentType}{how} origin={origin}\n{Mask(body).TrimEnd()}"
         );
     }
 
@@ -88,6 +104,9 @@ internal static partial class GatewayTranscript
 
     [GeneratedRegex("\"token\":\"[A-Za-z]{16}\\.[0-9]+\"")]
     private static partial Regex Token();
+
+    [GeneratedRegex("""^\{"error":(".*"),"message":\1,"code":([0-9]+)\}""")]
+    private static partial Regex ErrorOfVersion1();
 
     // What is left when it is asked, beside what was granted.
     [GeneratedRegex("(\"ID\":\"77\",)\"TTL\":\"[1-9][0-9]*\"(,\"grantedTTL\")")]

@@ -37,4 +37,16 @@ internal sealed class GatewayTranscriptTests
 
         TranscriptTests.Compare(now, TranscriptTests.Recorded("gateway"));
     }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_gateway_answers_well_formed_requests_as_that_of_etcd_3_5()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        await using ServedNode node = await ServedNode.StartAsync();
+        TranscriptTests.Compare(
+            await GatewayTranscript.RecordAsync(node.Endpoint, GatewayScript.WellFormed(), forAnyGateway: true),
+            await GatewayTranscript.RecordAsync(etcd.Endpoint, GatewayScript.WellFormed(), forAnyGateway: true)
+        );
+    }
 }

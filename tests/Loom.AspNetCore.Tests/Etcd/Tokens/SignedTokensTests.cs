@@ -133,11 +133,12 @@ internal sealed class SignedTokensTests
     /// Goal: a token of etcd's own making is good here, so that members may be replaced one by one, and ends no later
     /// than there. Method: the same key and the same users at both.
     /// </summary>
-    [Test]
-    public async Task A_token_of_etcd_is_good_here_until_the_password_changes()
+    [TestCase(EtcdRelease.V34)]
+    [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    public async Task A_token_of_etcd_is_good_here_until_the_password_changes(EtcdRelease release)
     {
         string setting = $"jwt,sign-method=RS256,priv-key={At("rsa")}.key,pub-key={At("rsa")}.pub,ttl=10m";
-        using EtcdProcess etcd = await EtcdProcess.StartAsync("--auth-token", setting);
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(release, "--auth-token", setting);
         await using TestNode node = await TestNode.StartAsync(
             settings => settings with { SignedTokens = SignedTokensText.Read(setting, "") },
             new LoomOptions { PasswordCost = 4 }

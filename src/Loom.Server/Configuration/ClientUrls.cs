@@ -1,0 +1,62 @@
+using System.Net;
+using Loom.Client.Options;
+using Loom.Store.Options;
+
+namespace Loom.Server.Configuration;
+
+/// <summary>The URLs for clients. Unlike those for members, they may name Unix sockets.</summary>
+internal static class ClientUrls
+{
+    /// <exception cref="ConfigurationException">A URL is wrong.</exception>
+    public static (IReadOnlyList<string> Ports, SocketUrl[] Sockets) Read(SettingSources sources, string setting)
+    {
+        ILookup<bool, string> isSocket = sources
+            .Text(setting)
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .ToLookup(SocketUrl.IsMeant);
+        SocketUrl[] sockets = [.. isSocket[true].Select(text => Socket(setting, text)).Distinct()];
+        return sockets.GroupBy(socket => socket.Path).FirstOrDefault(same => same.Count() > 1) is { } twice
+            ? throw new ConfigurationException(
+                $"--{setting} has {string.Join(" and ", twice)}: one socket serves either with TLS or without",
+                "give each a path of its own"
+            )
+            : (PeerUrl.CheckAll("--" + setting, string.Join(',', isSocket[false])), sockets);
+    }
+
+    /// <summary>
+    /// A wildcard address means nothing to a client, so the machine's name stands in for it. A socket means nothing on
+    /// another machine, so by default a member names it only if it has no port.
+    /// </summary>
+    public static IReadOnlyList<string> Advertised(
+        SettingSources sources,
+        IReadOnlyList<string> ports,
+        SocketUrl[] sockets
+    )
+    {
+        if (sources.IsGiven("advertise-client-urls"))
+        {
+            (ports, sockets) = Read(sources, "advertise-client-urls");
+            return [.. ports, .. sockets.Select(socket => socket.ToString())];
+        }
+
+        return ports.Count == 0
+            ? [.. sockets.Select(socket => socket.ToString())]
+            :
+            [
+                .. ports
+                    .Select(url =>
+                        new Uri(url) is { Host: "0.0.0.0" or "[::]" } wild
+                            ? $"{wild.Scheme}://{Dns.GetHostName()}:{wild.Port}"
+                            : url
+                    )
+                    .Distinct(StringComparer.Ordinal),
+            ];
+    }
+
+    private static SocketUrl Socket(string setting, string text) =>
+        SocketUrl.Parse(text)
+        ?? throw new ConfigurationException(
+            $"--{setting} has '{text}', which is no Unix socket that this system can open",
+            $"write unix:///run/loom/loom.sock, with at most {SocketUrl.MaxPathBytes} bytes in the whole path; on Windows, write http://host:port"
+        );
+}
