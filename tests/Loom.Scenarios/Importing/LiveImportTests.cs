@@ -159,6 +159,11 @@ public sealed class LiveImportTests
             {
                 return;
             }
+            catch (RpcException exception) when (exception.StatusCode == StatusCode.Unavailable)
+            {
+                // etcd timed out, and may have written the key.
+                acknowledged.TryRemove(prefix + (i % 200), out _);
+            }
         }
     }
 }

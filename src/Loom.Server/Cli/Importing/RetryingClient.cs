@@ -1,7 +1,9 @@
 using System.Diagnostics;
 using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Importing;
 
@@ -20,9 +22,10 @@ internal sealed class RetryingClient(NodeClient first, CommandSession session) :
         .. first.Endpoints.Select((_, i) => first.At([.. first.Endpoints.Skip(i), .. first.Endpoints.Take(i)])),
     ];
     private int current;
+    private volatile bool hasResponded;
 
-    /// <summary>How long a call is repeated. Until the import has begun, the first failure ends the command.</summary>
-    public TimeSpan RetryFor { get; set; }
+    /// <summary>How long a call is repeated. Endpoints that have never responded are not tried again.</summary>
+    public TimeSpan RetryFor { get; set; } = first.Timeout;
 
     public NodeClient Current => clients[Volatile.Read(ref current)];
 
@@ -37,7 +40,9 @@ internal sealed class RetryingClient(NodeClient first, CommandSession session) :
             int used = Volatile.Read(ref current);
             try
             {
-                return await work(clients[used]);
+                T result = await work(clients[used]);
+                hasResponded = true;
+                return result;
             }
             catch (CommandException exception) when (IsExpiredToken(exception) && attempt <= clients.Length)
             {
@@ -68,12 +73,15 @@ internal sealed class RetryingClient(NodeClient first, CommandSession session) :
         }
     }
 
-    private static bool IsTransient(CommandException exception) =>
-        exception.ExitCode is ExitCode.NoQuorum or ExitCode.Unreachable or ExitCode.OutcomeUnknown
-        || exception.Message.Contains(AspNetCore.Etcd.Translation.EtcdError.TooManyRequests, StringComparison.Ordinal)
-        || exception.Code == Store.LoomError.NameOf(Store.LoomErrorCode.Overloaded);
+    private bool IsTransient(CommandException exception) =>
+        exception.ExitCode is ExitCode.NoQuorum or ExitCode.OutcomeUnknown
+        || (exception.ExitCode == ExitCode.Unreachable && hasResponded)
+        || exception.Message.Contains(EtcdError.TooManyRequests, StringComparison.Ordinal)
+        || exception.Code == LoomError.NameOf(LoomErrorCode.Overloaded)
+        // A member that is still starting cannot say its version.
+        || exception.Code == LoomError.NameOf(LoomErrorCode.OlderMember);
 
     private static bool IsExpiredToken(CommandException exception) =>
-        exception.Code == Store.LoomError.NameOf(Store.LoomErrorCode.InvalidToken)
+        exception.Code == LoomError.NameOf(LoomErrorCode.InvalidToken)
         || exception.Message.Contains("invalid auth token", StringComparison.Ordinal);
 }
