@@ -88,7 +88,7 @@ internal static class LoomStoreFactory
                 copy,
                 () => replica.Status,
                 () => machine.IsAwaited ? null : machine.Current.Auth.State.IsEnabled,
-                () => replica.BackupProblem(),
+                () => (replica.LastBackup(), replica.BackupProblem()),
                 () => replica.Load
             );
             replica.Backups = ScheduledBackups.Start(replica);

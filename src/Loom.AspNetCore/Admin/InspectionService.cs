@@ -74,7 +74,8 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             Text = happened.Text,
         };
 
-    private static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
+    /// <summary>The caller has checked that root asks.</summary>
+    internal static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
     {
         MemberRpc rpc = store.Cluster.Rpc;
         IReadOnlyList<MemberResponse>[] responses = await Task.WhenAll(

@@ -30,6 +30,8 @@ internal sealed class LoomDashboard
     private readonly DashboardLogin login;
     private readonly DashboardLists lists;
     private readonly DashboardActions actions;
+    private readonly DashboardCharts charts;
+    private readonly DashboardDoctor doctor;
 
     private LoomDashboard(
         IServiceProvider services,
@@ -45,11 +47,10 @@ internal sealed class LoomDashboard
         anonymous = store.As(LoomIdentity.Anonymous);
         guard = new DashboardGuard(store, hosts);
         DashboardFrames frames = new(store, services.GetRequiredService<NodeAddresses>());
-        stream = new DashboardStream(
-            frames,
-            new DashboardSampler(store, frames),
-            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping
-        );
+        CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        stream = new DashboardStream(frames, new DashboardSampler(store, frames), stopping);
+        charts = new DashboardCharts(store, stopping);
+        doctor = new DashboardDoctor(store, stopping);
         login = new DashboardLogin(services.GetRequiredService<Logins>());
         lists = new DashboardLists(store);
         actions = new DashboardActions(store, log);
@@ -151,6 +152,8 @@ internal sealed class LoomDashboard
             "steer" => actions.SteerAsync(call, connection),
             "watches" => lists.WatchesAsync(call),
             "events" => lists.EventsAsync(call),
+            "charts" => charts.ReadAsync(call),
+            "doctor" => doctor.ReadAsync(call),
             _ => ReadInTurnAsync(name, call),
         };
 

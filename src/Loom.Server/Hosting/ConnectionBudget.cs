@@ -9,9 +9,6 @@ namespace Loom.Server.Hosting;
 /// </summary>
 internal sealed class ConnectionBudget(long? limit, Func<int> countOpen)
 {
-    /// <summary>Below this limit a busy node may have to refuse clients.</summary>
-    public const int Comfortable = 4096;
-
     // For what the node opens until it is measured again: files of records, libraries, other members' connections, a
     // backup.
     private const int MaxReserve = 1024;

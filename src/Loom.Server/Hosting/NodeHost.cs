@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.AspNetCore.Doctor;
 using Loom.AspNetCore.Etcd;
 using Loom.Raft;
 using Loom.Raft.Platform;
@@ -62,10 +63,10 @@ internal sealed class NodeHost
             Print("warning: " + warning);
         }
 
-        if (FileDescriptors.Limit < ConnectionBudget.Comfortable)
+        if (FileDescriptors.Limit < LimitRules.ComfortableFiles)
         {
             Print(
-                $"warning: this process may open {FileDescriptors.Limit} files and sockets, which leaves few for clients. Raise the limit to {ConnectionBudget.Comfortable} or more (LimitNOFILE= in a unit of systemd, ulimit -n in a shell)"
+                $"warning: this process may open {FileDescriptors.Limit} files and sockets, which leaves few for clients. Raise the limit to {LimitRules.ComfortableFiles} or more (LimitNOFILE= in a unit of systemd, ulimit -n in a shell)"
             );
         }
 

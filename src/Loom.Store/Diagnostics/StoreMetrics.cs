@@ -59,8 +59,6 @@ internal sealed class StoreMetrics : IDisposable
     /// <summary>Made at the first attempt, so a member without a worker has no such series.</summary>
     public JobMetrics Jobs => jobs.Value;
 
-    public bool MeasuresWrites => write.Enabled || Times.IsWanted;
-
     public void Written(TimeSpan time)
     {
         write.Record(time.TotalSeconds);

@@ -2,7 +2,7 @@ namespace Loom.Store.Diagnostics;
 
 /// <summary>
 /// Counts this member's writes by how long they took, for the dashboard. The counts only grow, so any number of members can
-/// ask, and each takes its own differences. Nothing is counted until the first one asks.
+/// ask, and each takes its own differences.
 /// </summary>
 internal sealed class WriteTimes
 {
@@ -10,22 +10,20 @@ internal sealed class WriteTimes
     private const int StepsOfDoubling = 4;
     private const int Buckets = 27 * StepsOfDoubling;
 
-    private readonly long[] counts = new long[Buckets];
-    private volatile bool isWanted;
-    private long failed;
+    // From here on, no two buckets have the same whole number as their bound.
+    private const int LeastMicroseconds = 8;
 
-    public bool IsWanted => isWanted;
+    private readonly long[] counts = new long[Buckets];
+    private long failed;
 
     /// <summary>Writes that were not applied, or whose outcome is unknown.</summary>
     public long Failed => Volatile.Read(ref failed);
 
     public void Add(TimeSpan time)
     {
-        if (isWanted)
-        {
-            int bucket = (int)Math.Ceiling(Math.Log2(Math.Max(1, time.TotalMicroseconds)) * StepsOfDoubling);
-            Interlocked.Increment(ref counts[Math.Min(bucket, Buckets - 1)]);
-        }
+        int bucket = (int)
+            Math.Ceiling(Math.Log2(Math.Max(LeastMicroseconds, time.TotalMicroseconds)) * StepsOfDoubling);
+        Interlocked.Increment(ref counts[Math.Min(bucket, Buckets - 1)]);
     }
 
     public void AddFailure() => Interlocked.Increment(ref failed);
@@ -33,7 +31,6 @@ internal sealed class WriteTimes
     /// <summary>The buckets that are not empty, each with its upper bound.</summary>
     public List<(long Microseconds, long Count)> Read()
     {
-        isWanted = true;
         List<(long, long)> read = [];
         for (int i = 0; i < Buckets; i++)
         {

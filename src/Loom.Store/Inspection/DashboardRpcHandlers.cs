@@ -15,6 +15,9 @@ namespace Loom.Store.Inspection;
 /// </summary>
 internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes times, ReadCounter reads)
 {
+    /// <summary>Request: the span in seconds, as four bytes. Response: its steps, each [writes a second, p99 in microseconds].</summary>
+    public const string HistoryTopic = "loom.page.history";
+
     private readonly long opened = Stopwatch.GetTimestamp();
 
     /// <summary>The handlers end with the node.</summary>
@@ -25,6 +28,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
         Handle("loom.page.leases", json => DashboardLists.WriteLeases(json, replica));
         Handle("loom.page.locks", json => DashboardLists.WriteLocks(json, replica));
         _ = rpc.Handle("loom.page.transfer", TransferAsync);
+        _ = rpc.Handle(HistoryTopic, (request, _) => ValueTask.FromResult(Json(json => WriteSteps(json, request))));
 
         void Handle(string topic, Action<Utf8JsonWriter> write) =>
             _ = rpc.Handle(topic, (_, _) => ValueTask.FromResult(Json(write)));
@@ -60,6 +64,25 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
         {
             return Encoding.UTF8.GetBytes(refused.Message);
         }
+    }
+
+    private void WriteSteps(Utf8JsonWriter json, ReadOnlyMemory<byte> request)
+    {
+        if (!BinaryPrimitives.TryReadInt32LittleEndian(request.Span, out int seconds) || seconds < 1)
+        {
+            return;
+        }
+
+        json.WriteStartArray("steps");
+        foreach (WriteStep step in replica.WriteHistory?.Read(TimeSpan.FromSeconds(seconds)) ?? [])
+        {
+            json.WriteStartArray();
+            json.WriteNumberValue(Math.Round(step.Rate, 3));
+            json.WriteNumberValue(step.P99Microseconds);
+            json.WriteEndArray();
+        }
+
+        json.WriteEndArray();
     }
 
     private void WriteStats(Utf8JsonWriter json)

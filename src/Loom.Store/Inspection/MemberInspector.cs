@@ -17,7 +17,7 @@ internal sealed class MemberInspector : IDisposable
     private readonly LoomOptions options;
     private readonly Func<LoomStatus> status;
     private readonly Func<bool?> usersEnabled;
-    private readonly Func<string?> backupProblem;
+    private readonly Func<(DateTimeOffset? Last, string? Problem)> backups;
     private readonly Func<LoadReport> load;
     private readonly FlushTimes flushes;
     private readonly LinkProbe probe;
@@ -28,18 +28,18 @@ internal sealed class MemberInspector : IDisposable
     /// <param name="options">Copied and checked by the caller.</param>
     /// <param name="status">The replica's.</param>
     /// <param name="usersEnabled">Null: the replica has no state yet.</param>
-    /// <param name="backupProblem">Why the scheduled backups fail; null: they do not.</param>
+    /// <param name="backups">When the newest scheduled backup began, and why they fail.</param>
     /// <param name="load">The reads and writes of the last minute.</param>
     public MemberInspector(
         IRaftNode node,
         LoomOptions options,
         Func<LoomStatus> status,
         Func<bool?> usersEnabled,
-        Func<string?> backupProblem,
+        Func<(DateTimeOffset? Last, string? Problem)> backups,
         Func<LoadReport> load
     )
     {
-        (this.backupProblem, this.load) = (backupProblem, load);
+        (this.backups, this.load) = (backups, load);
         (this.node, this.options, this.status, this.usersEnabled) = (node, options, status, usersEnabled);
         flushes = new FlushTimes(options.DataDirectory);
         probe = new LinkProbe(node);
@@ -78,12 +78,12 @@ internal sealed class MemberInspector : IDisposable
             Certificates = CertificateReport.Read("peer", options.PeerTls),
             ElectionTimeoutMilliseconds = options.ElectionTimeout.TotalMilliseconds,
             PreferredDatacenters = inForce.PreferredDatacenters,
-            BackupProblem = backupProblem(),
             Settings = OwnSettings.Of(inForce),
             Load = load(),
             Links = await links.ConfigureAwait(false),
         };
         (facts.Disk, facts.DiskProblem) = await disk.ConfigureAwait(false);
+        (facts.LastBackup, facts.BackupProblem) = backups();
         (facts.Flushes, facts.FlushMilliseconds) = flushes.Recent();
         LoomStatus now = status();
         facts.Status = Describe(now, usersEnabled());

@@ -45,6 +45,9 @@ internal sealed record MemberReport
     /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
     public string? BackupProblem { get; set; }
 
+    /// <summary>When the newest scheduled backup began. Null: there is none, or the member has an older version.</summary>
+    public DateTimeOffset? LastBackup { get; set; }
+
     public double ElectionTimeoutMilliseconds { get; set; }
 
     public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];

@@ -276,7 +276,7 @@ internal sealed partial class StoreReplica
 
         using Activity? activity = StoreMetrics.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
-        long began = metrics?.MeasuresWrites == true ? time.GetTimestamp() : 0;
+        long began = metrics is null ? 0 : time.GetTimestamp();
         ProposalResult response;
         try
         {

@@ -79,6 +79,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         );
         metrics?.Observe(() => Status);
         load = metrics is null ? null : new RecentLoad(metrics.Reads, () => machine.Revision, time);
+        WriteHistory = metrics is null ? null : new WriteHistory(metrics.Times, time);
     }
 
     /// <summary>Reads the token of the cluster from the member; null: the options have it.</summary>
@@ -101,6 +102,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     /// <summary>Why the scheduled backups fail. It gives null while they work, or if there are none.</summary>
     public Func<string?> BackupProblem { get; set; } = static () => null;
+
+    /// <summary>When the newest scheduled backup began. It gives null if there is none.</summary>
+    public Func<DateTimeOffset?> LastBackup { get; set; } = static () => null;
 
     /// <summary>Watches the certificates of the peer port, and closes with the replica. Null: it speaks cleartext.</summary>
     public CertificateMonitor? Certificates { get; init; }
@@ -163,6 +167,9 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>The reads and writes of the last minute.</summary>
     public LoadReport Load => load?.Report() ?? default;
 
+    /// <summary>Null: nothing is measured.</summary>
+    public WriteHistory? WriteHistory { get; }
+
     /// <summary>Closing has ended.</summary>
     public bool IsClosed => isClosed;
 
@@ -193,6 +200,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
         await LeaveAsync().ConfigureAwait(false);
         bounded.Dispose();
         load?.Dispose();
+        WriteHistory?.Dispose();
         Observer?.Dispose();
         Inspector?.Dispose();
         Certificates?.Dispose();

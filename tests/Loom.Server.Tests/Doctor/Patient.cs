@@ -1,4 +1,4 @@
-using Loom.Server.Cli.Doctor;
+using Loom.AspNetCore.Doctor;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 

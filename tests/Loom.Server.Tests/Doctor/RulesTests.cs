@@ -1,4 +1,4 @@
-using Loom.Server.Cli.Doctor;
+using Loom.AspNetCore.Doctor;
 using static Loom.Server.Tests.Doctor.Patient;
 
 namespace Loom.Server.Tests.Doctor;

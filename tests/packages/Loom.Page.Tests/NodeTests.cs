@@ -53,6 +53,7 @@ internal sealed class NodeTests : BrowserTest
             ("Leases", "There is no lease."),
             ("Watches", "No watch is open."),
             ("Events", "What happened"),
+            ("Doctor", "1 of 1 member examined"),
             ("Keys", "1 key"),
             ("k", "Value at revision 2"),
             ("Members", "Client URLs"),
@@ -103,6 +104,7 @@ internal sealed class NodeTests : BrowserTest
                 [
                     ("Jobs", "There is no queue."),
                     ("Locks", "No lock is held."),
+                    ("Doctor", "An observer cannot examine the members."),
                     ("Keys", "1 key"),
                     ("Members", "Client URLs"),
                 ]

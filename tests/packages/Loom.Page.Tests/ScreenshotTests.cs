@@ -17,7 +17,7 @@ internal sealed class ScreenshotTests : BrowserTest
         using WatchedProcess demo = new();
         demo.Start(
             NodeProgram.StartInfo(
-                NodeProgram.Command(NodeProgram.Today, "demo", "--seconds", "150", "--wan", "20,40,60")
+                NodeProgram.Command(NodeProgram.Today, "demo", "--for", "150s", "--wan", "20ms,40ms,60ms")
             )
         );
         string? Invitation() =>

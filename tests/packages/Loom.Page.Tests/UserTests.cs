@@ -33,12 +33,15 @@ internal sealed class UserTests : BrowserTest
             "job",
             "steer",
             "events",
+            "doctor",
             "grants",
             "change",
             "transfer",
             "set",
         ];
-        foreach (string call in (string[])[.. refused, "stream", "ping", "leases", "locks", "watches", "settings"])
+        foreach (
+            string call in (string[])[.. refused, "stream", "ping", "leases", "locks", "watches", "settings", "charts"]
+        )
         {
             Assert.That(await calls.StatusAsync(call, Secret), Is.EqualTo(HttpStatusCode.Unauthorized), call);
         }
@@ -48,6 +51,8 @@ internal sealed class UserTests : BrowserTest
         {
             Assert.That(await calls.StatusAsync(call, Secret), Is.EqualTo(HttpStatusCode.Forbidden), call);
         }
+
+        Assert.That(await calls.StatusAsync("charts", """{"seconds":3600}"""), Is.EqualTo(HttpStatusCode.OK));
 
         async Task<string[]> ColumnAsync(string call, Func<JsonNode, string> cell) =>
             [.. (await calls.AskAsync(call))["rows"]!.AsArray().Select(row => cell(row!))];

@@ -1,5 +1,3 @@
-using Deque.AxeCore.Commons;
-using Deque.AxeCore.Playwright;
 using Loom.Page.Tests.Support;
 using Microsoft.Playwright;
 using NUnit.Framework;
@@ -14,6 +12,7 @@ internal sealed class ViewTests : BrowserTest
     [
         ("", "Members in east", "east1leaderup01"),
         ("members", "Members", "east1eastleaderup"),
+        ("?span=24h", "Members in east", "east1leaderup01"),
         ("settings", "Settings", "quota2GiBall members"),
         ("keys?prefix=YXBwLw==", "Keys", "config{\"rate\":2}10 B2"),
         ("key?key=YXBwL2NvbmZpZw==", "Versions", "{\"rate\":1}"),
@@ -87,20 +86,5 @@ internal sealed class ViewTests : BrowserTest
         {
             await Tab.Keyboard.PressAsync(key);
         }
-    }
-
-    private async Task CheckAsync()
-    {
-        AxeResult found = await Tab.RunAxe();
-        Assert.That(
-            found.Violations.SelectMany(rule => rule.Nodes.Select(node => $"{rule.Id}: {node.Html}")),
-            Is.Empty,
-            Tab.Url
-        );
-        Assert.That(
-            await Tab.EvaluateAsync<int>("document.documentElement.scrollWidth"),
-            Is.LessThanOrEqualTo(Tab.ViewportSize!.Width),
-            Tab.Url
-        );
     }
 }

@@ -10,6 +10,7 @@ import { cluster, take, forget, otherPages } from "./cluster.js";
 const FILES = new Map([
   ["overview", "overview"],
   ["members", "members"],
+  ["doctor", "doctor"],
   ["settings", "settings"],
   ["keys", "keys"],
   ["key", "key"],

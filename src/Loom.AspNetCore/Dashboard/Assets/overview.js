@@ -4,7 +4,7 @@ import { count, rate, percent, millis, size, plural, clock } from "./format.js";
 import { cluster, otherPages, readsOf } from "./cluster.js";
 import { call } from "./api.js";
 import { map } from "./map.js";
-import { chart } from "./chart.js";
+import { charts } from "./chart.js";
 import { eventTable } from "./events.js";
 
 const ALARMS = {
@@ -14,33 +14,41 @@ const ALARMS = {
 };
 const SIGNS = { good: "M7 12.5l3.5 3.5L17 9", warn: "M12 7v6m0 4h0", bad: "M8 8l8 8m0-8l-8 8", plain: "M12 7h0m0 4v6" };
 
-export const overview = () => ({
-  title: "Overview",
-  every: 30_000,
-  load: async () => cluster.now.root && (await call("events", { limit: 40 }).catch(() => null)),
-  head: () => {
-    const { now } = cluster;
-    return [
-      verdict(now),
-      tiles(now),
-      h(
-        "div.middle",
-        h("section.card.atlas", h("h2", "Datacenters and round trips"), map(now)),
-        chart("Writes a second", "writes", rate, (load) => rate(load?.writes)),
-        chart("Commit latency, 99th percentile", "p99", millis, (load) => millis(load?.p99)),
+export const overview = ({ span }, draw) => {
+  const past = charts(span);
+  return {
+    title: "Overview",
+    every: 30_000,
+    load: async () => {
+      // Without their past, the charts still show what the stream brings.
+      past.load().then(draw, () => {});
+      return cluster.now.root && (await call("events", { limit: 40 }).catch(() => null));
+    },
+    head: () => {
+      const { now } = cluster;
+      return [
+        verdict(now),
+        tiles(now),
+        h(
+          "div.middle",
+          h("section.card.atlas", h("h2", "Datacenters and round trips"), map(now)),
+          past.choices(),
+          past.draw("Writes a second", "writes", rate, (load) => rate(load?.writes)),
+          past.draw("Commit latency, 99th percentile", "p99", millis, (load) => millis(load?.p99)),
+        ),
+        h("div.datacenters", now.datacenters.map(datacenter)),
+      ];
+    },
+    body: (events) =>
+      events &&
+      cluster.now.root &&
+      card(
+        "Latest events",
+        eventTable(events.rows, clock, 6),
+        h("p.foot", h("a", { href: route("events") }, "All events")),
       ),
-      h("div.datacenters", now.datacenters.map(datacenter)),
-    ];
-  },
-  body: (events) =>
-    events &&
-    cluster.now.root &&
-    card(
-      "Latest events",
-      eventTable(events.rows, clock, 6),
-      h("p.foot", h("a", { href: route("events") }, "All events")),
-    ),
-});
+  };
+};
 
 export const stateBadge = (member) => badge(member.tone, member.state);
 export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Doctor;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;

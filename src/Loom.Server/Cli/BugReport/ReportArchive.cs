@@ -1,6 +1,7 @@
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
+using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Output;
 using Loom.Store.Backups;
 
@@ -88,7 +89,7 @@ internal sealed class ReportArchive(DateTimeOffset now)
     private string Readme()
     {
         using StringWriter text = new();
-        text.WriteLine($"Collected by loom debug collect at {Doctor.Words.Date(now)}, with:");
+        text.WriteLine($"Collected by loom debug collect at {Words.Date(now)}, with:");
         VersionText.Write(text);
         text.WriteLine();
         text.WriteLine("This archive holds no keys, values, passwords, tokens or private keys.");

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Loom.AspNetCore.Doctor;
 using Loom.Raft.Options;
 using Loom.Store.Inspection;
 using Loom.Store.Options;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;

@@ -1,3 +1,4 @@
+using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Output;
 using Loom.Store.Inspection;
 

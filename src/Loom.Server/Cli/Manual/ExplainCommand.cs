@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using Loom.Server.Cli.Doctor;
+using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
 using Loom.Store;

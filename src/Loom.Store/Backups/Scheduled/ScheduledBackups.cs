@@ -44,6 +44,8 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
         meter = CreateMeter();
         replica.BackupProblem = Problem;
+        replica.LastBackup = () =>
+            Volatile.Read(ref lastSuccess) is > 0 and long seconds ? DateTimeOffset.FromUnixTimeSeconds(seconds) : null;
         CancellationToken stop = closing.Token;
         running = Task.Run(() => RunAsync(stop));
     }

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Deque.AxeCore.Commons;
+using Deque.AxeCore.Playwright;
 using Loom.TestSupport;
 using Microsoft.Playwright;
 using NUnit.Framework;
@@ -94,6 +96,22 @@ internal abstract class BrowserTest
         await Tab.GetByLabel("User").FillAsync(user);
         await Tab.GetByLabel("Password").FillAsync(password);
         await Button("Log in").ClickAsync();
+    }
+
+    /// <summary>The view passes axe, and fits the window.</summary>
+    protected async Task CheckAsync()
+    {
+        AxeResult found = await Tab.RunAxe();
+        Assert.That(
+            found.Violations.SelectMany(rule => rule.Nodes.Select(node => $"{rule.Id}: {node.Html}")),
+            Is.Empty,
+            Tab.Url
+        );
+        Assert.That(
+            await Tab.EvaluateAsync<int>("document.documentElement.scrollWidth"),
+            Is.LessThanOrEqualTo(Tab.ViewportSize!.Width),
+            Tab.Url
+        );
     }
 
     private static async Task<(IPlaywright, IBrowser)> LaunchAsync()

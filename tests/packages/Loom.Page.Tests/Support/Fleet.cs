@@ -21,6 +21,9 @@ internal sealed class Fleet : IAsyncDisposable
 
     public Action<LoomDashboardOptions> Page { get; init; } = _ => { };
 
+    /// <summary>Changes the options of each member last.</summary>
+    public Action<LoomOptions> Store { get; init; } = _ => { };
+
     public string Prefix { get; init; } = "";
 
     public bool ReadLeases { get; init; }
@@ -129,5 +132,6 @@ internal sealed class Fleet : IAsyncDisposable
 
         // A busy machine must not cost a cluster its leader.
         options.ElectionTimeout = TimeSpan.FromSeconds(members.Length > 1 ? 4 : 1);
+        Store(options);
     }
 }

@@ -1,4 +1,4 @@
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>How urgent a finding is. The worst one decides the exit code.</summary>
 internal enum Severity

@@ -1,11 +1,13 @@
-using Loom.Server.Hosting;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>The limits of a member's process: memory and file descriptors.</summary>
 internal static class LimitRules
 {
+    /// <summary>Below this limit of file descriptors a busy node may have to refuse clients.</summary>
+    public const int ComfortableFiles = 4096;
+
     /// <summary>For the runtime, the index of keys, the log's buffers and the calls under way.</summary>
     private const long OtherMemoryBytes = 128L << 20;
 
@@ -24,7 +26,7 @@ internal static class LimitRules
             );
         }
 
-        if (process.FileLimit < ConnectionBudget.Comfortable)
+        if (process.FileLimit < ComfortableFiles)
         {
             yield return Checks.FileLimitLow.Warning(
                 $"{one.Name} may open {process.FileLimit} files and sockets.",

@@ -1,7 +1,7 @@
 using Loom.Store;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>What should be the same on all members: the version, and some settings.</summary>
 internal static class SamenessRules

@@ -1,6 +1,6 @@
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>A queue of jobs, as the asked member has it.</summary>
 internal static class QueueRules

@@ -2,7 +2,7 @@ using System.Globalization;
 using Loom.Raft;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>A member that gave its facts.</summary>
 internal sealed record Examined(ExaminedMember Member, MemberReport Facts)

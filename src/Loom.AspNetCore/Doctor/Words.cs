@@ -1,7 +1,7 @@
 using System.Globalization;
 using Loom.Raft.Options;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Figures and lists as findings write them.</summary>
 internal static class Words

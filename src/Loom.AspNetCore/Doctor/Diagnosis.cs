@@ -1,6 +1,6 @@
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Checks observations. It is a pure function, and so is each rule below it.</summary>
 internal static class Diagnosis

@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Who runs, who leads, and who is behind.</summary>
 internal static class MemberRules

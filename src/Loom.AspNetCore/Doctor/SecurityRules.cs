@@ -1,7 +1,7 @@
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>A member's certificates, and ports that take any caller.</summary>
 internal static class SecurityRules
@@ -12,7 +12,8 @@ internal static class SecurityRules
     public static IEnumerable<CertificateReport> CertificatesOf(ExaminedMember member) =>
         [.. member.Facts?.Certificates ?? [], .. member.Port?.Certificates ?? []];
 
-    private static Finding? Check(Examined one, CertificateReport certificate)
+    /// <summary>Null: the certificate is in order.</summary>
+    public static Finding? Check(Examined one, CertificateReport certificate)
     {
         if (certificate.Problem is { } problem)
         {

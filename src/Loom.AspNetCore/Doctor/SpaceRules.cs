@@ -2,7 +2,7 @@ using System.Globalization;
 using Loom.Store;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Disks, backups and the quota.</summary>
 internal static class SpaceRules

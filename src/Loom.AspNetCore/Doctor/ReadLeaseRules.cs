@@ -1,7 +1,7 @@
 using System.Globalization;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Whether the clocks keep what read leases assume (G2), and whether leases suit the load of the last minute.</summary>
 internal static class ReadLeaseRules

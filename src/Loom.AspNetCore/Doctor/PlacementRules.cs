@@ -1,7 +1,7 @@
 using Loom.Raft;
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>What the cluster could lose if all its members were well.</summary>
 internal static class PlacementRules

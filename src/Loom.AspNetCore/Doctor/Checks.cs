@@ -1,4 +1,4 @@
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>Every code of the doctor. <c>loom explain</c> and docs/operate/doctor-findings.md show these texts.</summary>
 internal static class Checks

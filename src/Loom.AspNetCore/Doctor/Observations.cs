@@ -1,6 +1,6 @@
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>All that the doctor has learned. The rules read nothing else: no clock, no file, no network.</summary>
 /// <param name="Endpoints">Each address that was asked, in the order given.</param>

@@ -1,6 +1,6 @@
 using Loom.Store.Inspection;
 
-namespace Loom.Server.Cli.Doctor;
+namespace Loom.AspNetCore.Doctor;
 
 /// <summary>The network between each pair of members, and their clocks.</summary>
 internal static class LinkRules

@@ -1,0 +1,92 @@
+using System.Text.Json.Nodes;
+using Loom.AspNetCore.Admin;
+using Loom.AspNetCore.Doctor;
+using Loom.Store;
+using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
+
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>
+/// What <c>loom doctor</c> finds, with each member's backups and certificates. It names paths and settings, so only root
+/// may see it or cause an examination.
+/// </summary>
+internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stopping)
+{
+    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(30);
+
+    private readonly SharedResult<(ClusterReport Facts, DateTimeOffset Time)> examination = new(
+        async () => (await InspectionService.GatherAsync(store, DoctorRpc.UsualWait, stopping), DateTimeOffset.UtcNow),
+        Lifetime,
+        TimeProvider.System
+    );
+
+    public async Task<JsonObject> ReadAsync(DashboardCall call)
+    {
+        await call.Store.Auth.RequireRootAsync(call.Token);
+        (ClusterReport facts, DateTimeOffset time) = await examination.GetAsync(call.Token);
+        if (facts.IsOfObserver)
+        {
+            return new JsonObject { ["observer"] = true };
+        }
+
+        IReadOnlyList<Examined> examined = new ClusterView(facts).Examined;
+        return new JsonObject
+        {
+            ["time"] = time.ToUnixTimeMilliseconds(),
+            ["members"] = facts.Members.Count,
+            ["examined"] = examined.Count,
+            ["findings"] = DashboardCall.List(Diagnosis.Of(new Observations([], facts)).Select(Describe)),
+            ["backups"] = DashboardCall.List(examined.Select(BackupsOf).OfType<JsonObject>()),
+            ["certificates"] = DashboardCall.List(
+                examined.SelectMany(one => SecurityRules.CertificatesOf(one.Member).Select(file => Describe(one, file)))
+            ),
+        };
+    }
+
+    private static JsonObject Describe(Finding finding) =>
+        new()
+        {
+            ["severity"] = finding.Severity.ToString().ToLowerInvariant(),
+            ["code"] = finding.Check.Code,
+            ["title"] = finding.Check.Title,
+            ["seen"] = finding.Seen,
+            ["fix"] = finding.Check.Fix,
+        };
+
+    /// <summary>Null: the member has no schedule.</summary>
+    private static JsonObject? BackupsOf(Examined one)
+    {
+        string Setting(string name) => one.Facts.Settings.GetValueOrDefault(name, "");
+        string schedule = Setting(nameof(LoomOptions.BackupSchedule));
+        return schedule.Length == 0
+            ? null
+            : new JsonObject
+            {
+                ["member"] = one.Name,
+                ["schedule"] = schedule,
+                ["place"] = Setting("BackupStorage") is { Length: > 0 } storage
+                    ? storage
+                    : Setting(nameof(LoomOptions.BackupDirectory)),
+                ["encrypted"] = Setting(nameof(LoomOptions.BackupKeyFile)).Length > 0,
+                ["last"] = one.Facts.LastBackup?.ToUnixTimeMilliseconds(),
+                ["age"] = (one.Facts.Time - one.Facts.LastBackup)?.TotalSeconds,
+                ["problem"] = one.Facts.BackupProblem,
+            };
+    }
+
+    private static JsonObject Describe(Examined one, CertificateReport certificate)
+    {
+        bool isRead = certificate.Problem is null;
+        return new()
+        {
+            ["member"] = one.Name,
+            ["use"] = certificate.Use,
+            ["subject"] = certificate.Subject,
+            ["file"] = certificate.File,
+            ["expires"] = isRead ? certificate.NotAfter.ToUnixTimeMilliseconds() : null,
+            ["left"] = isRead ? (certificate.NotAfter - one.Facts.Time).TotalSeconds : null,
+            ["finding"] = SecurityRules.Check(one, certificate)?.Check.Code,
+        };
+    }
+}

@@ -1,0 +1,43 @@
+namespace Loom.AspNetCore.Dashboard;
+
+/// <summary>
+/// Work that all open pages share. At most one run is under way, and its result or exception serves all callers for a
+/// while after its end. So the number of pages does not decide what the members must do.
+/// </summary>
+/// <param name="work">Must end by itself: a caller that leaves does not cancel it.</param>
+/// <param name="lifetime">How long a result serves.</param>
+/// <param name="time">The clock.</param>
+internal sealed class SharedResult<T>(Func<Task<T>> work, TimeSpan lifetime, TimeProvider time)
+{
+    private readonly Lock gate = new();
+    private Task<T>? run;
+    private long ended;
+
+    public Task<T> GetAsync(CancellationToken cancellationToken)
+    {
+        lock (gate)
+        {
+            if (run is null || (run.IsCompleted && time.GetElapsedTime(ended) >= lifetime))
+            {
+                run = Task.Run(RunAsync, CancellationToken.None);
+            }
+
+            return run.WaitAsync(cancellationToken);
+        }
+    }
+
+    private async Task<T> RunAsync()
+    {
+        try
+        {
+            return await work();
+        }
+        finally
+        {
+            lock (gate)
+            {
+                ended = time.GetTimestamp();
+            }
+        }
+    }
+}
