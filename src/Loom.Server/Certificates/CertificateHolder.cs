@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.RegularExpressions;
 using Loom.Store.Options;
 
@@ -48,7 +49,7 @@ internal sealed partial record CertificateHolder(string Name, IReadOnlyList<stri
         Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) switch
         {
             UriHostNameType.Dns => true,
-            UriHostNameType.IPv4 => System.Net.IPAddress.TryParse(host, out var address) && address.ToString() == host,
+            UriHostNameType.IPv4 => IPAddress.TryParse(host, out IPAddress? address) && address.ToString() == host,
             UriHostNameType.IPv6 => host[0] is not ('[' or '*'),
             _ => false,
         };
