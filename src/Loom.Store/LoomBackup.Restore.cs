@@ -60,9 +60,24 @@ public static partial class LoomBackup
         bool dryRun,
         IProgress<double>? progress,
         CancellationToken cancellationToken
+    ) => Restore(BackupFolder.Anywhere, path, options, revisionBump, dryRun, progress, cancellationToken);
+
+    /// <summary>Restores a backup that lies in a storage, under this name. It reads the backup twice, and keeps no copy of it.</summary>
+    /// <exception cref="LoomException">As the overload with a path.</exception>
+    /// <exception cref="IOException">As the overload with a path.</exception>
+    public static LoomRestoreReport Restore(
+        LoomBackupStorage storage,
+        string name,
+        LoomOptions options,
+        long revisionBump = DefaultRevisionBump,
+        bool dryRun = false,
+        IProgress<double>? progress = null,
+        CancellationToken cancellationToken = default
     )
     {
+        ArgumentNullException.ThrowIfNull(storage);
         ArgumentNullException.ThrowIfNull(options);
+        BackupSource source = storage.SourceOf(name, cancellationToken);
         LoomOptions copy = options.Copy();
         try
         {
@@ -72,15 +87,15 @@ public static partial class LoomBackup
                 throw NodeErrors.TargetExists(copy.DataDirectory);
             }
 
-            double work = Math.Max(1, new FileInfo(path).Length) * (dryRun ? 1.0 : 2.0);
+            double work = Math.Max(1, source.Length()) * (dryRun ? 1.0 : 2.0);
             void Report(long bytes) => progress?.Report(Math.Min(1, bytes / work));
             LoomBackupKeys? keys = BackupSettings.Keys(copy);
-            InspectedBackup backup = BackupFile.Inspect(path, keys, Report, cancellationToken);
+            InspectedBackup backup = BackupFile.Inspect(source, keys, Report, cancellationToken);
             StateHeader header = Raise(backup, revisionBump);
             if (!dryRun)
             {
                 Make(
-                    path,
+                    source,
                     keys,
                     copy,
                     backup,
@@ -138,7 +153,7 @@ public static partial class LoomBackup
     }
 
     private static void Make(
-        string path,
+        BackupSource source,
         LoomBackupKeys? keys,
         LoomOptions options,
         InspectedBackup backup,
@@ -160,7 +175,7 @@ public static partial class LoomBackup
             // it is there, which the cluster makes when it forms (S3).
             _ = machine.Open(new StateOrigin(0, restoration.Member, 0, 0));
             using IStateInstallation installation = machine.BeginInstall(restoration.At, header.Encode());
-            Fill(installation, path, keys, backup, isRaised: bump != 0, read, cancellationToken);
+            Fill(installation, source, keys, backup, isRaised: bump != 0, read, cancellationToken);
             installation.Complete();
         }
 
@@ -169,7 +184,7 @@ public static partial class LoomBackup
 
     private static void Fill(
         IStateInstallation installation,
-        string path,
+        BackupSource source,
         LoomBackupKeys? keys,
         InspectedBackup backup,
         bool isRaised,
@@ -177,7 +192,7 @@ public static partial class LoomBackup
         CancellationToken cancellationToken
     )
     {
-        using Stream file = BackupFile.OpenArchive(path, keys, out _);
+        using Stream file = BackupFile.OpenArchive(source, keys, out _);
         using BackupReader reader = new(file);
         NewestOnly newest = new(installation);
         StateIntake intake = new(reader.Header, newest);
@@ -203,7 +218,7 @@ public static partial class LoomBackup
 
         if (!reader.Digest.AsSpan().SequenceEqual(backup.Digest))
         {
-            throw new IOException($"{path} has changed while it was restored");
+            throw new IOException($"{source.Path} has changed while it was restored");
         }
     }
 }

@@ -1,4 +1,5 @@
 using Loom.Store.Backups;
+using Loom.Store.Model;
 
 namespace Loom.Store;
 
@@ -29,7 +30,7 @@ public static partial class LoomBackup
         string path,
         LoomBackupKeys? keys,
         CancellationToken cancellationToken = default
-    ) => BackupFile.Inspect(path, keys, read: null, cancellationToken).Report;
+    ) => Verify(BackupFolder.Anywhere.SourceOf(path, cancellationToken), keys, cancellationToken);
 
     /// <summary>
     /// Verifies a backup, and rebuilds its state as a restore does: every record, the key index and the leases. Then it
@@ -41,14 +42,40 @@ public static partial class LoomBackup
         string path,
         LoomBackupKeys? keys = null,
         CancellationToken cancellationToken = default
-    ) => BackupRehearsal.Run(path, keys, cancellationToken);
+    ) => TestRestore(BackupFolder.Anywhere, path, keys, cancellationToken);
+
+    /// <summary>Tests a backup that lies in a storage. It reads the backup twice, and writes no file.</summary>
+    /// <param name="storage">Where it lies.</param>
+    /// <param name="name">Its <see cref="LoomBackupFile.Name"/>.</param>
+    /// <param name="keys">One of them must have encrypted the backup. Null: the backup must not be encrypted.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    /// <exception cref="LoomException">As the overload with a path.</exception>
+    /// <exception cref="IOException">It cannot be read.</exception>
+    public static LoomBackupReport TestRestore(
+        LoomBackupStorage storage,
+        string name,
+        LoomBackupKeys? keys = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(storage);
+        return BackupRehearsal.Run(storage.SourceOf(name, cancellationToken), keys, cancellationToken);
+    }
 
     /// <summary>
     /// The backups in a folder, oldest first: scheduled ones of all members, and other files that begin as a backup does.
     /// It reads only the first bytes of each file, and needs no key.
     /// </summary>
     /// <exception cref="IOException">The folder, or a scheduled backup in it, cannot be read.</exception>
-    public static IReadOnlyList<LoomBackupFile> List(string directory) => BackupListing.Of(directory);
+    public static IReadOnlyList<LoomBackupFile> List(string directory) => List(new BackupFolder(directory));
+
+    /// <summary>The backups in a storage, as the overload with a folder lists them.</summary>
+    /// <exception cref="IOException">The storage, or a scheduled backup in it, cannot be read.</exception>
+    public static IReadOnlyList<LoomBackupFile> List(LoomBackupStorage storage, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(storage);
+        return BackupListing.Of(storage, cancellationToken);
+    }
 
     /// <summary>
     /// Writes a backup (<see cref="ILoomMaintenance.OpenBackupAsync"/>, or what came of one) to PATH.part, flushes it, reads
@@ -70,21 +97,35 @@ public static partial class LoomBackup
     /// reach the disk. Null keys: the backup is not encrypted.
     /// </summary>
     /// <inheritdoc cref="SaveAsync(Stream, string, bool, CancellationToken)"/>
-    public static async Task<LoomBackupReport> SaveAsync(
+    public static Task<LoomBackupReport> SaveAsync(
         Stream source,
         string path,
         LoomBackupKeys? keys,
         bool overwrite = false,
         CancellationToken cancellationToken = default
+    ) => SaveAsync(source, BackupFolder.Anywhere, path, keys, overwrite, cancellationToken);
+
+    /// <summary>Saves a backup in the same steps, under a name in a storage.</summary>
+    /// <inheritdoc cref="SaveAsync(Stream, string, bool, CancellationToken)"/>
+    public static async Task<LoomBackupReport> SaveAsync(
+        Stream source,
+        LoomBackupStorage storage,
+        string name,
+        LoomBackupKeys? keys = null,
+        bool overwrite = false,
+        CancellationToken cancellationToken = default
     )
     {
         ArgumentNullException.ThrowIfNull(source);
+        ArgumentNullException.ThrowIfNull(storage);
         return await BackupFile
             .WriteAsync(
-                path,
+                storage,
+                name,
                 keys,
                 overwrite,
-                (target, _) => source.CopyToAsync(target, BackupFile.BufferBytes, cancellationToken),
+                expectedBytes: 0,
+                target => source.CopyToAsync(target, BackupFile.BufferBytes, cancellationToken),
                 part => Verify(part, keys, cancellationToken),
                 cancellationToken
             )
@@ -112,4 +153,7 @@ public static partial class LoomBackup
         ArgumentNullException.ThrowIfNull(destination);
         return Task.Run(() => BackupCopy.Run(source, destination, keys, cancellationToken), cancellationToken);
     }
+
+    internal static LoomBackupReport Verify(BackupSource source, LoomBackupKeys? keys, CancellationToken cancellationToken) =>
+        BackupFile.Inspect(source, keys, read: null, cancellationToken).Report;
 }

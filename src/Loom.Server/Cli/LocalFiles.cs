@@ -1,3 +1,4 @@
+using Loom.S3;
 using Loom.Server.Errors;
 using Loom.Store;
 
@@ -22,6 +23,10 @@ internal static class LocalFiles
         catch (Exception exception) when (exception is FileNotFoundException or DirectoryNotFoundException)
         {
             throw CommandException.Failure(exception.Message, "check the path");
+        }
+        catch (S3Exception exception)
+        {
+            throw CommandException.Failure(exception.Message);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

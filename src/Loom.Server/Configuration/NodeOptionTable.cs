@@ -12,6 +12,9 @@ internal static class NodeOptionTable
             "where to serve clients (gRPC and HTTP on one port); unix://PATH and unixs://PATH are Unix sockets"
         );
 
+    public static TextOption BackupUrl { get; } =
+        new(nameof(BackupUrl), "", "s3://BUCKET/PREFIX for the scheduled backups, in place of a folder; members may share it");
+
     public static RangeOption<int> MaxConcurrentStreams { get; } =
         new(nameof(MaxConcurrentStreams), int.MaxValue, OptionText.Count, "most streams per client connection")
         {

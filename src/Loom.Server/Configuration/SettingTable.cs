@@ -53,6 +53,7 @@ internal static class SettingTable
         ),
         Setting.Of("backup-schedule", StoreOptionTable.BackupSchedule),
         Setting.Of("backup-dir", StoreOptionTable.BackupDirectory),
+        Setting.Of("backup-url", NodeOptionTable.BackupUrl),
         Setting.Of("backup-key-file", StoreOptionTable.BackupKeyFile),
         Setting.Of("backup-keep", Integer, StoreOptionTable.BackupKeep),
         Setting.Of("backup-keep-days", Integer, StoreOptionTable.BackupKeepDays),

@@ -2,6 +2,7 @@ using System.Globalization;
 using Loom.AspNetCore.Etcd;
 using Loom.Raft;
 using Loom.Raft.Options;
+using Loom.S3;
 using Loom.Store;
 using Loom.Store.Options;
 
@@ -58,7 +59,8 @@ internal static class StoreSettings
             AutoCompactionPeriod = compactionPeriod,
             AutoCompactionRevisions = compactionRevisions,
             BackupSchedule = sources.Text("backup-schedule"),
-            BackupDirectory = sources.Text("backup-dir"),
+            BackupDirectory = BackupFolder(sources),
+BackupStorage = BackupStorage(sources),
             BackupKeyFile = sources.Text("backup-key-file"),
             BackupKeep = sources.Number<int>("backup-keep"),
             BackupKeepDays = sources.Number<int>("backup-keep-days"),
@@ -67,6 +69,23 @@ internal static class StoreSettings
             PasswordCost = sources.Number<int>("bcrypt-cost"),
             TestPeerDelays = Delays(sources),
         };
+    }
+
+    private static string BackupFolder(SettingSources sources) =>
+        sources.Text("backup-dir") is var folder && folder.StartsWith(S3Url.Scheme, StringComparison.Ordinal)
+            ? throw new ConfigurationException($"--backup-dir is a URL{sources.Origin("backup-dir")}", "give it as --backup-url")
+            : folder;
+
+    private static LoomS3Storage? BackupStorage(SettingSources sources)
+    {
+        try
+        {
+            return sources.Text("backup-url") is { Length: > 0 } url ? new LoomS3Storage(url) : null;
+        }
+        catch (FormatException exception)
+        {
+            throw new ConfigurationException($"--backup-url cannot be used{sources.Origin("backup-url")}", exception.Message);
+        }
     }
 
     private static TimeSpan WatchProgress(SettingSources sources)

@@ -8,61 +8,49 @@ namespace Loom.Store.Backups;
 /// <summary>Writes and reads the file of a backup, encrypted or not. What has its name is whole and on the disk.</summary>
 internal static class BackupFile
 {
-    /// <summary>The end of the name of a file that is being written.</summary>
-    public const string PartSuffix = ".part";
-
     public const int BufferBytes = 1 << 20;
 
-    /// <summary>Writes PATH.part, flushes it, has it checked, and only then gives it its name, durably.</summary>
-    /// <param name="path">The name.</param>
+    /// <summary>Writes NAME.part, makes it durable, has it checked, and only then gives it its name.</summary>
+    /// <param name="storage">Where it is written.</param>
+    /// <param name="name">The name.</param>
     /// <param name="keys">The newest one encrypts; null: no encryption.</param>
     /// <param name="overwrite">A file of that name may be replaced.</param>
-    /// <param name="fill">Writes the archive to the stream. It also gets the file below the stream, to flush it.</param>
-    /// <param name="check">Reads the file at that path back, and throws if it is no good.</param>
+    /// <param name="expectedBytes">About how long it will be; 0: not known.</param>
+    /// <param name="fill">Writes the archive to the stream.</param>
+    /// <param name="check">Reads the part back, and throws if it is no good.</param>
     /// <param name="cancellationToken">Ends it; what was written is removed.</param>
-    public static async Task<LoomBackupReport> WriteAsync(
-        string path,
+    public static Task<LoomBackupReport> WriteAsync(
+        LoomBackupStorage storage,
+        string name,
         LoomBackupKeys? keys,
         bool overwrite,
-        Func<Stream, FileStream, Task> fill,
-        Func<string, LoomBackupReport> check,
+        long expectedBytes,
+        Func<Stream, Task> fill,
+        Func<BackupSource, LoomBackupReport> check,
         CancellationToken cancellationToken
-    )
-    {
-        RequireFree(path, overwrite);
-        string beside = path + PartSuffix;
-        bool mine = false;
-        try
-        {
-            // Opened exclusively: two backups into one file would leave none.
-            using (FileStream file = CreateBeside(beside))
+    ) =>
+        Task.Run(
+            async () =>
             {
-                mine = true;
+                using BackupPart part = storage.BeginPart(name, overwrite, expectedBytes, cancellationToken);
                 using EncryptingStream? encrypting = keys?.Newest is var (id, key)
-                    ? new EncryptingStream(file, key, SegmentCipher.NewHead(id))
+                    ? new EncryptingStream(part, key, SegmentCipher.NewHead(id))
                     : null;
-                await fill(encrypting ?? (Stream)file, file).ConfigureAwait(false);
-                await Task.Run(() => Complete(beside, file, encrypting), cancellationToken).ConfigureAwait(false);
-            }
-
-            LoomBackupReport report = await Task.Run(() => check(beside), cancellationToken).ConfigureAwait(false);
-            RequireFree(path, overwrite);
-            File.Move(beside, path, overwrite);
-            Posix.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            return report with { Path = path };
-        }
-        catch when (mine)
-        {
-            File.Delete(beside);
-            throw;
-        }
-    }
+                await fill(encrypting ?? (Stream)part).ConfigureAwait(false);
+                cancellationToken.ThrowIfCancellationRequested();
+                encrypting?.Complete();
+                LoomBackupReport report = check(part.Complete());
+                part.Publish();
+                return report with { Path = storage.PathOf(name) };
+            },
+            cancellationToken
+        );
 
     /// <summary>Reads a backup to its end, and checks every byte and every record of it.</summary>
     /// <exception cref="LoomException">Corruption: it is damaged. CannotOpen: the keys do not fit, or a newer version
     /// made it.</exception>
     public static InspectedBackup Inspect(
-        string path,
+        BackupSource source,
         LoomBackupKeys? keys,
         Action<long>? read,
         CancellationToken cancellationToken
@@ -70,30 +58,29 @@ internal static class BackupFile
     {
         try
         {
-            using Stream archive = OpenArchive(path, keys, out string? keyId);
-            InspectedBackup backup = BackupInspection.Run(path, archive, read, cancellationToken);
+            using Stream archive = OpenArchive(source, keys, out string? keyId);
+            InspectedBackup backup = BackupInspection.Run(source.Path, archive, read, cancellationToken);
             return keyId is null
                 ? backup
                 : backup with
                 {
-                    Report = backup.Report with { KeyId = keyId, Bytes = new FileInfo(path).Length },
+                    Report = backup.Report with { KeyId = keyId, Bytes = source.Length() },
                 };
         }
         catch (RaftException exception)
         {
-            throw NodeErrors.OfBackup(path, exception);
+            throw NodeErrors.OfBackup(source.Path, exception);
         }
     }
 
     /// <summary>The archive in a file, decrypted while it is read.</summary>
     /// <exception cref="RaftException">CannotOpen: the keys do not fit. Corruption: the head is damaged.</exception>
-    public static Stream OpenArchive(string path, LoomBackupKeys? keys, out string? keyId)
+    public static Stream OpenArchive(BackupSource source, LoomBackupKeys? keys, out string? keyId)
     {
-        FileStream file = OpenToRead(path, BufferBytes);
+        Stream file = source.Open();
         try
         {
-            // A pipe cannot go back to its start. Without keys it is read as an archive, and no head is taken from it.
-            ReadOnlySpan<byte> head = keys is null && !file.CanSeek ? [] : ReadHead(file);
+            byte[] head = ReadHead(file);
             keyId = head.StartsWith(SegmentCipher.Magic) ? SegmentCipher.KeyIdOf(head) : null;
             if (keyId is not null)
             {
@@ -110,12 +97,7 @@ internal static class BackupFile
                     : BackupArchive.Damaged(0, "it does not begin as an encrypted backup of Loom does");
             }
 
-            if (file.CanSeek)
-            {
-                file.Position = 0;
-            }
-
-            return file;
+            return new HeadFirstStream(head, file);
         }
         catch
         {
@@ -125,11 +107,10 @@ internal static class BackupFile
     }
 
     /// <summary>Whether a file begins as a backup does. Reads a few bytes only.</summary>
-    /// <param name="path">The file.</param>
-    /// <param name="keyId">The key that it names; null: it is not encrypted, or its head cannot be read.</param>
-    public static bool BeginsAsBackup(string path, out string? keyId)
+    /// <remarks><paramref name="keyId"/> is the key that it names; null: it is not encrypted, or its head cannot be read.</remarks>
+    public static bool BeginsAsBackup(LoomBackupStorage storage, string name, out string? keyId, CancellationToken cancellationToken)
     {
-        using FileStream file = OpenToRead(path, bufferBytes: 0);
+        using Stream file = storage.OpenRead(name, SegmentCipher.HeadBytes, cancellationToken);
         ReadOnlySpan<byte> head = ReadHead(file);
         try
         {
@@ -143,18 +124,9 @@ internal static class BackupFile
         }
     }
 
-    /// <summary>Removes what a killed backup has left.</summary>
-    /// <exception cref="IOException">Another backup writes it, or it cannot be removed.</exception>
-    public static void RemovePart(string path)
-    {
-        if (new FileInfo(path) is { LinkTarget: null, Exists: true })
-        {
-            // A backup that still runs holds its lock.
-            new FileStream(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None).Dispose();
-        }
-
-        File.Delete(path);
-    }
+    /// <summary>Whether the other files are worth a try. After a timeout, each of them would take as long.</summary>
+    public static bool IsOfOneFile(Exception exception) =>
+        exception is IOException { InnerException: not TimeoutException } or UnauthorizedAccessException;
 
     /// <summary>A new file for its owner only, without a buffer.</summary>
     public static FileStream CreatePrivate(string path)
@@ -172,31 +144,6 @@ internal static class BackupFile
         }
 
         return new FileStream(path, options);
-    }
-
-    public static void RequireFree(string path, bool overwrite)
-    {
-        if (Directory.Exists(path) || (!overwrite && File.Exists(path)))
-        {
-            throw NodeErrors.TargetExists(path);
-        }
-    }
-
-    /// <summary>
-    /// For its owner only: it holds every value, and hashes of passwords. It is always a new file. One that is there
-    /// may be another user's, who could read what is written into it, or a link to somewhere else.
-    /// </summary>
-    private static FileStream CreateBeside(string path)
-    {
-        RemovePart(path);
-        return CreatePrivate(path);
-    }
-
-    private static void Complete(string path, FileStream file, EncryptingStream? encrypting)
-    {
-        encrypting?.Complete();
-        Posix.FlushData(path, file.SafeFileHandle);
-        Posix.ForgetCached(file.SafeFileHandle);
     }
 
     private static byte[] KeyFor(string id, LoomBackupKeys? keys) =>
@@ -217,13 +164,36 @@ internal static class BackupFile
         return head[..file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
     }
 
-    private static FileStream OpenToRead(string path, int bufferBytes) =>
-        new(
-            path,
-            FileMode.Open,
-            FileAccess.Read,
-            FileShare.Read | FileShare.Delete,
-            bufferBytes,
-            FileOptions.SequentialScan
-        );
+    /// <summary>A pipe or a download cannot go back to its start, so this gives the head again.</summary>
+    private sealed class HeadFirstStream(byte[] head, Stream rest) : ForwardOnlyStream
+    {
+        private int given;
+
+        public override bool CanRead => true;
+
+        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
+
+        public override int Read(Span<byte> buffer)
+        {
+            if (given == head.Length)
+            {
+                return rest.Read(buffer);
+            }
+
+            int count = Math.Min(head.Length - given, buffer.Length);
+            head.AsSpan(given, count).CopyTo(buffer);
+            given += count;
+            return count;
+        }
+
+        protected override void Dispose(bool disposing)
+        {
+            if (disposing)
+            {
+                rest.Dispose();
+            }
+
+            base.Dispose(disposing);
+        }
+    }
 }

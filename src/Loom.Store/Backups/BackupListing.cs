@@ -1,34 +1,36 @@
+using Loom.Store.Model;
+
 namespace Loom.Store.Backups;
 
-/// <summary>Finds the backups in a folder, for people.</summary>
+/// <summary>Finds the backups in a storage, for people.</summary>
 internal static class BackupListing
 {
-    public static List<LoomBackupFile> Of(string directory) =>
+    public static List<LoomBackupFile> Of(LoomBackupStorage storage, CancellationToken cancellationToken) =>
         [
-            .. new DirectoryInfo(directory)
-                .EnumerateFiles()
-                .Where(file => !file.Name.EndsWith(BackupFile.PartSuffix, StringComparison.Ordinal))
-                .Select(file => Describe(Path.Combine(directory, file.Name), file))
+            .. storage.List(cancellationToken)
+                .Where(file => !file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal))
+                .Select(file => Describe(storage, file, cancellationToken))
                 .OfType<LoomBackupFile>()
                 .OrderBy(file => file.Time)
                 .ThenBy(file => file.Path, StringComparer.Ordinal),
         ];
 
     /// <summary>A file with the name of a scheduled backup is listed also when it is damaged: a test must find that.</summary>
-    private static LoomBackupFile? Describe(string path, FileInfo file)
+    private static LoomBackupFile? Describe(LoomBackupStorage storage, StoredFile file, CancellationToken cancellationToken)
     {
         BackupName? name = BackupName.Parse(file.Name);
         try
         {
             // A pipe has no length, and opening it would wait for a writer.
             string? keyId = null;
-            bool isBackup = file.Length > 0 && BackupFile.BeginsAsBackup(path, out keyId);
+            bool isBackup = file.Bytes > 0 && BackupFile.BeginsAsBackup(storage, file.Name, out keyId, cancellationToken);
             return isBackup || name is not null
                 ? new LoomBackupFile
                 {
-                    Path = path,
-                    Bytes = file.Length,
-                    Time = name?.Time ?? file.LastWriteTimeUtc,
+                    Path = storage.PathOf(file.Name),
+ Name = file.Name,
+                    Bytes = file.Bytes,
+                    Time = name?.Time ?? file.Written,
                     Member = name?.Member,
                     ClusterId = name?.Cluster,
                     Revision = name?.Revision is long revision ? new Revision(revision) : null,
@@ -38,7 +40,7 @@ internal static class BackupListing
         }
         catch (Exception exception)
             when (exception is FileNotFoundException
-                || (name is null && exception is IOException or UnauthorizedAccessException)
+                || (name is null && BackupFile.IsOfOneFile(exception))
             )
         {
             // Retention has deleted it a moment ago, or it is the file of another program.

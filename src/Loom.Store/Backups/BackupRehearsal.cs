@@ -13,12 +13,12 @@ internal static class BackupRehearsal
 {
     /// <exception cref="LoomException">Corruption: the backup gives no state, or another one than it names. CannotOpen:
     /// the keys do not fit, or a newer version made it.</exception>
-    public static LoomBackupReport Run(string path, LoomBackupKeys? keys, CancellationToken cancellationToken)
+    public static LoomBackupReport Run(BackupSource source, LoomBackupKeys? keys, CancellationToken cancellationToken)
     {
-        InspectedBackup backup = BackupFile.Inspect(path, keys, read: null, cancellationToken);
+        InspectedBackup backup = BackupFile.Inspect(source, keys, read: null, cancellationToken);
         try
         {
-            InstalledState state = Rebuild(path, keys, backup, cancellationToken);
+            InstalledState state = Rebuild(source, keys, backup, cancellationToken);
             return state.Index.LiveKeys == backup.Header.LiveKeys && state.Content.Sums == backup.Header.Content
                 ? backup.Report
                 : throw RaftException.Corruption(
@@ -27,18 +27,18 @@ internal static class BackupRehearsal
         }
         catch (RaftException exception)
         {
-            throw NodeErrors.OfBackup(path, exception);
+            throw NodeErrors.OfBackup(source.Path, exception);
         }
     }
 
     private static InstalledState Rebuild(
-        string path,
+        BackupSource source,
         LoomBackupKeys? keys,
         InspectedBackup backup,
         CancellationToken cancellationToken
     )
     {
-        using Stream archive = BackupFile.OpenArchive(path, keys, out _);
+        using Stream archive = BackupFile.OpenArchive(source, keys, out _);
         using BackupReader reader = new(archive);
         using Nowhere records = new();
         using StateInstallation installation = new(reader.Description.At, reader.Header, records, static () => { });
@@ -51,7 +51,7 @@ internal static class BackupRehearsal
         installation.Complete();
         return reader.Digest.AsSpan().SequenceEqual(backup.Digest)
             ? installation.Take()
-            : throw new IOException($"{path} has changed while it was tested");
+            : throw new IOException($"{source.Path} has changed while it was tested");
     }
 
     private sealed class Nowhere : IRecordInstallation, IRecordStore

@@ -1,10 +1,13 @@
 namespace Loom.Store;
 
-/// <summary>A backup in a folder, as its name and its first bytes describe it. It was not verified.</summary>
+/// <summary>A backup in a folder or another storage, as its name and its first bytes describe it. It was not verified.</summary>
 public sealed record LoomBackupFile
 {
-    /// <summary>The file.</summary>
+    /// <summary>The path of the file, or its URL.</summary>
     public required string Path { get; init; }
+
+    /// <summary>Its name in the folder or storage.</summary>
+    public string Name { get; init; } = "";
 
     /// <summary>Its length.</summary>
     public required long Bytes { get; init; }

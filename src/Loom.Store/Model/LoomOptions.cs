@@ -247,7 +247,7 @@ public sealed class LoomOptions
     public int PasswordCost { get; set; } = StoreOptionTable.PasswordCost.Default;
 
     /// <summary>
-    /// When this member writes a backup into <see cref="BackupDirectory"/>: an interval such as <c>6h</c>, or a cron
+    /// When this member writes a backup into <see cref="BackupDirectory"/> or <see cref="BackupStorage"/>: an interval such as <c>6h</c>, or a cron
     /// expression in UTC such as <c>30 2 * * *</c>. A member without a backup, or one that missed a time, takes one when
     /// it opens. A member without a quorum takes none. Default "": no scheduled backups.
     /// </summary>
@@ -258,6 +258,12 @@ public sealed class LoomOptions
     /// may share it. A file gets its name after it is flushed and has passed a test restore. Default "".
     /// </summary>
     public string BackupDirectory { get; set; } = StoreOptionTable.BackupDirectory.Default;
+
+    /// <summary>
+    /// Where the scheduled backups go in place of <see cref="BackupDirectory"/>, such as a <c>LoomS3Storage</c> of the
+    /// package Loom.S3. Members may share it. Default null.
+    /// </summary>
+    public LoomBackupStorage? BackupStorage { get; set; }
 
     /// <summary>
     /// The key file that encrypts scheduled backups, and that decrypts the backup of a restore

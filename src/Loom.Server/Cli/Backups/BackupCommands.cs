@@ -23,12 +23,12 @@ internal static class BackupCommands
 
     private static Command List(CommandLineOptions common)
     {
-        Argument<string> folder = new("directory") { Description = "the folder of the backups" };
+        Argument<string> folder = new("directory") { Description = "the folder of the backups, or s3://BUCKET/PREFIX" };
         Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
         return common.SetAction(command, async (parsed, session) =>
         {
             IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
-                LoomBackup.List(NotEmpty(parsed, folder))
+                LoomBackup.List(BackupPlace.OfMany(NotEmpty(parsed, folder)), session.CancellationToken)
             );
             Write(session.Data, files);
             return ExitCode.Ok;
@@ -39,16 +39,16 @@ internal static class BackupCommands
     {
         Argument<string> path = new("path")
         {
-            Description = "a backup, a folder for its newest backup, or - for standard input",
+            Description = "a backup, a folder for its newest backup, either of them as s3://…, or - for standard input",
         };
         Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails") { path };
         BackupKeyOption key = new(command);
         return common.SetAction(command, async (parsed, session) =>
         {
-            string name = await LocalFiles.RunAsync(() => FileOf(NotEmpty(parsed, path)));
+            string name = await LocalFiles.RunAsync(() => BackupPlace.Newest(NotEmpty(parsed, path), session.CancellationToken));
             using BackupInput input = await BackupInput.OpenAsync(name, session);
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.TestRestore(input.Path, key.Load(parsed, session), session.CancellationToken)
+                LoomBackup.TestRestore(input.Storage, input.Name, key.Load(parsed, session), session.CancellationToken)
             );
             BackupText.Write(session.Data, report with { Path = name });
             session.Note("note: the test restore has passed, and nothing was written");
@@ -80,11 +80,6 @@ internal static class BackupCommands
         parsed.GetValue(argument) is { Length: > 0 } path
             ? path
             : throw CommandException.Usage($"the {argument.Name} is empty", "write a path");
-
-    private static string FileOf(string path) =>
-        !Directory.Exists(path) ? path
-        : LoomBackup.List(path) is [.., var newest] ? newest.Path
-        : throw CommandException.Failure($"{path} holds no backup", "name the --backup-dir of a member");
 
     private static void Write(DataWriter data, string path, IReadOnlyList<string> ids)
     {

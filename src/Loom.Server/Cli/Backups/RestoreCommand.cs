@@ -14,7 +14,7 @@ internal static class RestoreCommand
         Argument<string> file = new("file")
         {
             Description =
-                "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; - for standard input",
+                "the backup: of loom backup save, or of etcdctl snapshot save on a node of Loom; a file, s3://BUCKET/PREFIX/NAME, or - for standard input",
         };
         MemberOptions member = new();
         Option<long> bump = new("--bump-revision")
@@ -57,7 +57,7 @@ internal static class RestoreCommand
             bool dry = parsed.GetValue(dryRun);
             LoomRestoreReport report = await LocalFiles.RunAsync(() =>
                 LoomBackup.Restore(
-                    input.Path,
+                    input.Storage, input.Name,
                     options,
                     parsed.GetValue(bump),
                     dry,

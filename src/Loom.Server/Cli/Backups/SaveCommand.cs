@@ -10,7 +10,7 @@ internal static class SaveCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> file = new("file") { Description = "the file to write, or - for standard output" };
+        Argument<string> file = new("file") { Description = "the file to write, s3://BUCKET/PREFIX/NAME, or - for standard output" };
         Option<bool> force = new("--force") { Description = "replace FILE if it exists" };
         Command command = new(
             "save",
@@ -32,8 +32,9 @@ internal static class SaveCommand
                 return ExitCode.Ok;
             }
 
+            (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
-                LoomBackup.SaveAsync(source, path, keys, parsed.GetValue(force), session.CancellationToken)
+                LoomBackup.SaveAsync(source, storage, name, keys, parsed.GetValue(force), session.CancellationToken)
             );
             session.Progress.Clear();
             BackupText.Write(session.Data, report);

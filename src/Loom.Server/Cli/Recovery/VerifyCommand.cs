@@ -25,7 +25,8 @@ internal static class VerifyCommand
         return common.SetAction(command, async (parsed, session) =>
         {
             string name = parsed.GetValue(path)!;
-            if (!File.Exists(name) && !Directory.Exists(name))
+            bool isBackup = BackupPlace.IsUrl(name) || File.Exists(name);
+ if (!isBackup && !Directory.Exists(name))
             {
                 throw CommandException.Failure(
                     $"there is no file or directory {name}",
@@ -34,7 +35,7 @@ internal static class VerifyCommand
             }
 
             return await LocalFiles.RunAsync(() =>
-                File.Exists(name)
+isBackup
                     ? VerifyBackup(name, key.Load(parsed, session), session)
                     : VerifyDirectory(name, session.Data)
             );
@@ -43,7 +44,8 @@ internal static class VerifyCommand
 
     private static int VerifyBackup(string path, LoomBackupKeys? keys, CommandSession session)
     {
-        BackupText.Write(session.Data, LoomBackup.Verify(path, keys, session.CancellationToken));
+        (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
+        BackupText.Write(session.Data, LoomBackup.Verify(storage.SourceOf(name, session.CancellationToken), keys, session.CancellationToken));
         return ExitCode.Ok;
     }
 

@@ -1,13 +1,29 @@
+using Loom.Raft.Platform;
+
 namespace Loom.Store.Backups;
 
 /// <summary>Checks the options of scheduled backups. It looks at no backup folder: a folder that hangs must not stop a start.</summary>
 internal static class BackupSettings
 {
     private const string Folder = "LoomOptions.BackupDirectory (--backup-dir)";
+    private const string Storage = "LoomOptions.BackupStorage (--backup-url)";
     private const string Schedule = "LoomOptions.BackupSchedule (--backup-schedule)";
     private const string KeyFile = "LoomOptions.BackupKeyFile (--backup-key-file)";
 
     public static bool AreScheduled(LoomOptions options) => !string.IsNullOrEmpty(options.BackupSchedule);
+
+    /// <summary>
+    /// Where the scheduled backups lie. A folder may be on a disk that a member needs. So a backup stops well above the
+    /// level at which a member counts as short of disk.
+    /// </summary>
+    public static LoomBackupStorage StorageOf(LoomOptions options, Func<string, long>? freeBytes = null) =>
+        options.BackupStorage
+        ?? new BackupFolder(options.BackupDirectory)
+        {
+            IsMadeOnDemand = true,
+            ReserveBytes = 2 * Math.Min(options.MinFreeDiskBytes, long.MaxValue / 4),
+            FreeBytes = freeBytes ?? Posix.FreeBytes,
+        };
 
     /// <summary>The keys as the file has them now; null: backups are not encrypted.</summary>
     public static LoomBackupKeys? Keys(LoomOptions options) =>
@@ -17,11 +33,12 @@ internal static class BackupSettings
     public static IEnumerable<string> Errors(LoomOptions options)
     {
         bool hasFolder = !string.IsNullOrEmpty(options.BackupDirectory);
+        bool hasStorage = options.BackupStorage is not null;
         if (!AreScheduled(options))
         {
-            if (hasFolder || !string.IsNullOrEmpty(options.BackupKeyFile))
+            if (hasFolder || hasStorage || !string.IsNullOrEmpty(options.BackupKeyFile))
             {
-                yield return $"{(hasFolder ? Folder : KeyFile)} is set, but no backup is scheduled: set {Schedule}, for example to 6h.";
+                yield return $"{(hasFolder ? Folder : hasStorage ? Storage : KeyFile)} is set, but no backup is scheduled: set {Schedule}, for example to 6h.";
             }
 
             yield break;
@@ -32,9 +49,13 @@ internal static class BackupSettings
             yield return $"{Schedule} is '{options.BackupSchedule}': use an interval from 1s to 8784h, such as 6h, or a cron expression such as '30 2 * * *'.";
         }
 
-        if (!hasFolder)
+        if (!hasFolder && !hasStorage)
         {
-            yield return $"Backups are scheduled, but have no folder: set {Folder}.";
+            yield return $"Backups are scheduled, but have no folder: set {Folder}, or {Storage}.";
+        }
+        else if (hasFolder && hasStorage)
+        {
+            yield return $"{Folder} and {Storage} are both set, and a member writes its backups to one place: leave one out.";
         }
         else if (IsWithin(options.BackupDirectory, options.DataDirectory))
         {

@@ -1,89 +1,82 @@
+using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// The scheduled backups of one member of one cluster. Every other file in the folder is left alone. A member that
+/// The scheduled backups of one member of one cluster. Every other file in the storage is left alone. A member that
 /// begins empty or restored has another cluster id, so its backups never push out those of the cluster before.
 /// </summary>
-internal sealed class OwnBackups(LoomOptions options, ulong cluster, ILogger log)
+internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options, ulong cluster, ILogger log)
 {
+    public LoomBackupStorage Storage => storage;
+
     public BackupName NameOf(DateTimeOffset time, long revision) => new(options.Name, cluster, time, revision);
 
-    public string PathOf(BackupName name) => Path.Combine(options.BackupDirectory, name.ToString());
-
     /// <summary>Newest first. The revision decides before the time, because a clock can be set back.</summary>
-    public List<BackupName> List() =>
+    public List<BackupName> List(CancellationToken cancellationToken) =>
         [
-            .. Named("")
-                .Where(own => own.File.Length > 0 && BeginsAsBackup(own.File))
-                .Select(own => own.Name)
+            .. storage.List(cancellationToken)
+                .Where(file => file is { Bytes: > 0, IsLink: false } && IsOwn(file.Name) && BeginsAsBackup(file.Name, cancellationToken))
+                .Select(file => BackupName.Parse(file.Name)!)
                 .OrderByDescending(name => name.Revision)
                 .ThenByDescending(name => name.Time),
         ];
 
     /// <summary>Deletes what killed backups have left.</summary>
-    public void RemoveParts()
+    public void RemoveParts(CancellationToken cancellationToken)
     {
-        foreach ((FileInfo file, _) in Named(BackupFile.PartSuffix))
+        foreach (string name in storage.ListParts(cancellationToken).Where(IsOwn))
         {
-            TryDelete(file.FullName, BackupFile.RemovePart);
+            TryDelete(name + BackupPart.Suffix, () => storage.RemovePart(name, cancellationToken));
         }
     }
 
     /// <summary>Deletes what retention does not keep. Only called after a backup has passed its test.</summary>
     /// <param name="taken">That backup. It stays in any case.</param>
-    public void Prune(BackupName taken)
+    /// <param name="cancellationToken">Ends it.</param>
+    public void Prune(BackupName taken, CancellationToken cancellationToken)
     {
-        List<BackupName> all = List();
+        List<BackupName> all = List(cancellationToken);
         IEnumerable<BackupName> daily = all.DistinctBy(name => name.Time.UtcDateTime.Date).Take(options.BackupKeepDays);
         foreach (BackupName old in all.Skip(options.BackupKeep).Except(daily).Reverse())
         {
-            if (PathOf(old) != PathOf(taken) && TryDelete(PathOf(old), File.Delete))
+            string name = old.ToString();
+ if (name != taken.ToString() && TryDelete(name, () => storage.Delete(name, cancellationToken)))
             {
-                log.LogInformation(BackupEvents.BackupDeleted, "Retention deleted the old backup {Path}.", PathOf(old));
+                log.LogInformation(BackupEvents.BackupDeleted, "Retention deleted the old backup {Path}.", storage.PathOf(name));
             }
         }
     }
 
     /// <summary>A file that cannot be read is not counted, and so not deleted.</summary>
-    private static bool BeginsAsBackup(FileInfo file)
+    private bool BeginsAsBackup(string name, CancellationToken cancellationToken)
     {
         try
         {
-            return BackupFile.BeginsAsBackup(file.FullName, out _);
+            return BackupFile.BeginsAsBackup(storage, name, out _, cancellationToken);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (BackupFile.IsOfOneFile(exception))
         {
             return false;
         }
     }
 
-    private List<(FileInfo File, BackupName Name)> Named(string suffix) =>
-        !Directory.Exists(options.BackupDirectory)
-            ? []
-            :
-            [
-                .. from file in new DirectoryInfo(options.BackupDirectory).EnumerateFiles()
-                where file.Name.EndsWith(suffix, StringComparison.Ordinal)
-                let name = BackupName.Parse(file.Name[..^suffix.Length])
-                where name?.Member == options.Name && name.Cluster == cluster && file.LinkTarget is null
-                select (file, name),
-            ];
+    private bool IsOwn(string file) => BackupName.Parse(file) is { } name && name.Member == options.Name && name.Cluster == cluster;
 
-    private bool TryDelete(string path, Action<string> delete)
+    private bool TryDelete(string name, Action delete)
     {
         try
         {
-            delete(path);
+            delete();
             return true;
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (BackupFile.IsOfOneFile(exception))
         {
             log.LogWarning(
                 BackupEvents.BackupNotDeleted,
-                "The old file {Path} cannot be deleted: {Reason} This member tries again at its next backup. Check the permissions of the folder.",
-                path,
+                "The old file {Path} cannot be deleted: {Reason} This member tries again at its next backup. Check the permissions there.",
+storage.PathOf(name),
                 exception.Message
             );
             return false;

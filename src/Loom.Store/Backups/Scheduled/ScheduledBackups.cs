@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Loom.Store.Backups;
 
 /// <summary>
-/// Takes the scheduled backups of one member, one at a time. The folder is its only memory, and it agrees on nothing
+/// Takes the scheduled backups of one member, one at a time. The storage is its only memory, and it agrees on nothing
 /// with the other members (decision 0049). No failure here reaches the member.
 /// </summary>
 internal sealed class ScheduledBackups : IAsyncDisposable
@@ -23,6 +23,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
 
     private readonly StoreReplica replica;
     private readonly LoomOptions options;
+    private readonly LoomBackupStorage storage;
     private readonly BackupTimes times;
     private readonly TimeProvider time;
     private readonly ILogger log;
@@ -40,6 +41,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
     {
         this.replica = replica;
         (options, time) = (replica.Options, replica.Time);
+        storage = BackupSettings.StorageOf(options);
         times = BackupTimes.Parse(options.BackupSchedule)!;
         log = (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger(BackupEvents.Category);
         meter = CreateMeter();
@@ -69,7 +71,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         ?? (
             Volatile.Read(ref attemptBegan) is > 0 and long began
             && time.GetUtcNow().UtcTicks - began > HangsAfter.Ticks
-                ? $"The scheduled backup into {options.BackupDirectory} has run for more than an hour. Check that folder."
+                ? $"The scheduled backup into {storage.Location} has run for more than an hour. Check that place."
                 : null
         );
 
@@ -98,14 +100,14 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             await Task.Delay(ShortStep, time, stop).ConfigureAwait(false);
         }
 
-        OwnBackups own = new(options, replica.Status.Raft.ClusterId, log);
+        OwnBackups own = new(storage, options, replica.Status.Raft.ClusterId, log);
         DateTimeOffset? last = null;
         for (int inRow = 0; ; )
         {
             try
             {
                 Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
-                last ??= Recall(own);
+                last ??= Recall(own, stop);
                 Volatile.Write(ref attemptBegan, 0);
                 await WaitUntilDueAsync(last, stop).ConfigureAwait(false);
                 Volatile.Write(ref attemptBegan, time.GetUtcNow().UtcTicks);
@@ -114,12 +116,12 @@ internal sealed class ScheduledBackups : IAsyncDisposable
             }
             catch (Exception exception) when (!stop.IsCancellationRequested)
             {
-                failure = $"The last scheduled backup into {options.BackupDirectory} failed. {exception.Message}";
+                failure = $"The last scheduled backup into {storage.Location} failed. {exception.Message}";
                 TimeSpan pause = times.PauseAfter(++inRow, time.GetUtcNow());
                 log.LogError(
                     BackupEvents.BackupFailed,
                     "The scheduled backup into {Directory} failed. The older backups stay, and this member tries again in {Seconds} s. {Reason}",
-                    options.BackupDirectory,
+                    storage.Location,
                     Math.Ceiling(pause.TotalSeconds),
                     exception.Message
                 );
@@ -134,7 +136,7 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         log.LogInformation(
             BackupEvents.BackupsScheduled,
             "This member writes backups into {Directory} on the schedule '{Schedule}'. It keeps the newest {Keep}, and one for each of {Days} days.",
-            Path.GetFullPath(options.BackupDirectory),
+            options.BackupStorage?.Location ?? Path.GetFullPath(options.BackupDirectory),
             options.BackupSchedule,
             options.BackupKeep,
             options.BackupKeepDays
@@ -148,11 +150,11 @@ internal sealed class ScheduledBackups : IAsyncDisposable
         }
     }
 
-    /// <summary>When the newest backup in the folder began. A time in the future would silence the alert on its age.</summary>
-    private DateTimeOffset? Recall(OwnBackups own)
+    /// <summary>When the newest backup in the storage began. A time in the future would silence the alert on its age.</summary>
+    private DateTimeOffset? Recall(OwnBackups own, CancellationToken stop)
     {
         DateTimeOffset now = time.GetUtcNow();
-        DateTimeOffset? last = own.List().Find(name => name.Time <= now)?.Time;
+        DateTimeOffset? last = own.List(stop).Find(name => name.Time <= now)?.Time;
         Volatile.Write(ref lastSuccess, last?.ToUnixTimeSeconds() ?? 0);
         return last;
     }

@@ -1,0 +1,109 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Amazon;
+using Amazon.Runtime;
+using Amazon.S3;
+using Amazon.SecurityToken;
+using Loom.Raft.Options;
+
+namespace Loom.S3;
+
+/// <summary>Calls the server with a timeout. It turns each failure into an <see cref="IOException"/> that holds no secret.</summary>
+internal sealed class S3Connection(S3Url url, IAmazonS3? given)
+{
+    // The SDK may ask the network for a region and for credentials. That must not delay or fail the start of a member.
+    private readonly Lazy<IAmazonS3> client = new(() => given ?? Connect(url), LazyThreadSafetyMode.PublicationOnly);
+
+    public S3Url Url => url;
+
+    /// <summary>Blocks until the call has ended, or has run into the timeout.</summary>
+    /// <param name="what">Completes "S3 could not …".</param>
+    /// <param name="call">The request.</param>
+    /// <param name="cancellationToken">Ends it.</param>
+    public T Call<T>(string what, Func<IAmazonS3, CancellationToken, Task<T>> call, CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(url.Timeout);
+        CancellationToken token = limit.Token;
+        try
+        {
+            // The SDK takes no token while it looks for credentials, so the wait has its own.
+            return Task.Run(() => call(client.Value, token), token).WaitAsync(token).GetAwaiter().GetResult();
+        }
+        catch (Exception exception)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            string failed = $"S3 could not {what}";
+            throw token.IsCancellationRequested
+                ? new S3Exception(
+                    $"{failed} within the timeout of {GoDuration.Write(url.Timeout)}. Check the server and the network, or raise timeout= in the URL.",
+                    new TimeoutException()
+                )
+                : Explain(failed, exception);
+        }
+    }
+
+    // Roles and web identities need the token service. The SDK finds it by reflection, so a native program must keep it.
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceClient))]
+    [DynamicDependency(DynamicallyAccessedMemberTypes.PublicConstructors, typeof(AmazonSecurityTokenServiceConfig))]
+    private static AmazonS3Client Connect(S3Url url)
+    {
+        AmazonS3Config config = new()
+        {
+            // Many other servers refuse the SDK's newer checksums. Each part has an MD5, and each backup is read back.
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+            RetryMode = RequestRetryMode.Standard,
+            MaxErrorRetry = 2,
+        };
+
+        // Without one in the URL, the SDK reads AWS_ENDPOINT_URL and the profile.
+        if ((url.Endpoint ?? config.ServiceURL) is { } endpoint)
+        {
+            config.ServiceURL = endpoint;
+            config.AuthenticationRegion = url.Region ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION") ?? "us-east-1";
+        }
+        else if (url.Region is not null)
+        {
+            config.RegionEndpoint = RegionEndpoint.GetBySystemName(url.Region);
+        }
+
+        config.ForcePathStyle = url.PathStyle ?? config.ServiceURL is not null;
+        return new AmazonS3Client(config);
+    }
+
+    private static string? Variable(string name) =>
+        Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    /// <summary>A server or a source of credentials may quote a key. So neither their text nor their exception goes on.</summary>
+    private static IOException Explain(string failed, Exception exception) =>
+        exception switch
+        {
+            AmazonS3Exception { StatusCode: HttpStatusCode.NotFound, ErrorCode: not ("NoSuchBucket" or "NoSuchUpload") } =>
+                new FileNotFoundException($"{failed}: there is no such object."),
+            AmazonS3Exception { StatusCode: > 0 } refusal => new S3Exception(
+                $"{failed}: the server responded {(int)refusal.StatusCode} {refusal.ErrorCode}. {Advice(refusal)}"
+            ),
+            AmazonClientException or AmazonSecurityTokenServiceException => new S3Exception(
+                $"{failed}: no usable credentials or no region were found. Set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, or check the profile or the role."
+            ),
+            _ when exception.GetBaseException() is var cause and (IOException or HttpRequestException or SocketException or AuthenticationException) =>
+                new S3Exception($"{failed}: {cause.Message.TrimEnd('.')}. Check the endpoint and the network."),
+            _ => new S3Exception($"{failed}: {exception.GetBaseException().GetType().Name}. Check the endpoint and the credentials."),
+        };
+
+    private static string Advice(AmazonS3Exception refusal) =>
+        refusal switch
+        {
+            { ErrorCode: "NoSuchBucket" } => "Make the bucket, or correct its name.",
+            { ErrorCode: "RequestTimeTooSkewed" } => "Set the clock of this machine.",
+            { ErrorCode: "AuthorizationHeaderMalformed" or "PermanentRedirect" } => "Set the region of the bucket.",
+            { ErrorCode: "NoSuchUpload" } or { StatusCode: HttpStatusCode.PreconditionFailed } =>
+                "Another program has changed the object or its upload.",
+            { StatusCode: HttpStatusCode.Forbidden or HttpStatusCode.Unauthorized } =>
+                "Check the credentials, and their permissions for the bucket.",
+            _ => "Check the server.",
+        };
+}

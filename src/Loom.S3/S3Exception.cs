@@ -1,0 +1,4 @@
+namespace Loom.S3;
+
+/// <summary>A failure of S3. Its message says what to do, and holds no secret.</summary>
+internal sealed class S3Exception(string message, Exception? inner = null) : IOException(message, inner);

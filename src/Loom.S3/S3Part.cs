@@ -1,0 +1,115 @@
+using Amazon.S3.Model;
+using Loom.Store.Model;
+
+namespace Loom.S3;
+
+/// <summary>
+/// Uploads NAME.part, with one piece in memory. S3 cannot rename, so the server copies the tested object to its name.
+/// </summary>
+internal sealed class S3Part(
+    LoomS3Storage storage,
+    S3Connection connection,
+    string name,
+    bool overwrite,
+    CancellationToken cancellationToken
+) : BackupPart
+{
+    // What cannot be removed in this time is removed by the next backup.
+    private static readonly TimeSpan CleanupTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly string key = storage.KeyOf(name + Suffix);
+    private byte[] piece = new byte[S3Upload.PieceBytes];
+    private int filled;
+    private long length;
+
+    // The upload that is not completed: first that of the part, then that of the copy.
+    private S3Upload? upload;
+
+    // Of the completed part. Reads and the copy ask for it, so that no other writer's bytes get the name.
+    private string? tag;
+
+    public override void Write(ReadOnlySpan<byte> buffer)
+    {
+        while (!buffer.IsEmpty)
+        {
+            if (filled == piece.Length)
+            {
+                Send();
+            }
+
+            int count = Math.Min(piece.Length - filled, buffer.Length);
+            buffer[..count].CopyTo(piece.AsSpan(filled));
+            filled += count;
+            buffer = buffer[count..];
+        }
+    }
+
+    public override BackupSource Complete()
+    {
+        Send();
+        (tag, upload, piece) = (upload!.Complete(), null, []);
+        GetObjectRequest Request() => new() { BucketName = connection.Url.Bucket, Key = key, EtagToMatch = tag };
+        return new BackupSource(
+            storage.PathOf(name + Suffix),
+            () => new S3Download(connection, Request(), cancellationToken),
+            () => length
+        );
+    }
+
+    public override void Publish()
+    {
+        upload = new S3Upload(connection, storage.KeyOf(name), cancellationToken);
+        for (long from = 0; from < length; from += S3Upload.PieceBytes)
+        {
+            upload.Copy(key, tag!, from, Math.Min(S3Upload.PieceBytes, length - from));
+        }
+
+        storage.RequireFree(name, overwrite, cancellationToken);
+        _ = upload.Complete();
+        upload = null;
+
+        // A server that copies wrongly must not push the older backups out.
+        if (storage.LengthOf(name, cancellationToken) is long copied && copied != length)
+        {
+            storage.Delete(name, cancellationToken);
+            throw new S3Exception($"The server's copy of {key} has {copied} bytes in place of {length}. Check the server.");
+        }
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            CleanUp();
+        }
+
+        base.Dispose(disposing);
+    }
+
+    private void Send()
+    {
+        upload ??= new S3Upload(connection, key, cancellationToken);
+        upload.Send(piece, filled);
+        (length, filled) = (length + filled, 0);
+    }
+
+    /// <summary>It also runs after a cancellation. Its failure must not hide the outcome of the backup.</summary>
+    private void CleanUp()
+    {
+        using CancellationTokenSource limit = new(CleanupTimeout);
+        try
+        {
+            upload?.Abort(limit.Token);
+            if (tag is not null)
+            {
+                storage.Delete(name + Suffix, limit.Token);
+            }
+        }
+        catch (Exception exception) when (exception is IOException or OperationCanceledException)
+        {
+            // The rest is listed by ListParts.
+        }
+
+        (upload, tag) = (null, null);
+    }
+}

@@ -1,0 +1,69 @@
+using System.Text.RegularExpressions;
+using Loom.Raft.Options;
+
+namespace Loom.S3;
+
+/// <summary>
+/// <c>s3://BUCKET/KEY?NAME=VALUE&amp;…</c>. It holds no secret, so it may be shown. A refused text may hold one, so no error
+/// quotes it. The key is taken as it is written, as by the AWS command line.
+/// </summary>
+internal sealed partial record S3Url(string Bucket, string Key, string Query)
+{
+    public const string Scheme = "s3://";
+
+    private const string Credentials =
+        "Credentials do not belong into the URL: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role.";
+
+    public string? Endpoint { get; private init; }
+
+    public string? Region { get; private init; }
+
+    /// <summary>Null: the bucket is in the path if there is an endpoint, and else in the host name.</summary>
+    public bool? PathStyle { get; private init; }
+
+    /// <summary>For one request with its retries, and for each read of a download.</summary>
+    public TimeSpan Timeout { get; private init; } = TimeSpan.FromMinutes(2);
+
+    /// <exception cref="FormatException">It is no such URL.</exception>
+    public static S3Url Parse(string text)
+    {
+        if (Form().Match(text) is not { Success: true, Groups: var parts })
+        {
+            throw new FormatException(
+                text.Contains('@', StringComparison.Ordinal)
+                    ? Credentials
+                    : "The URL must have the form s3://BUCKET/PREFIX, without an empty, . or .. part in the prefix."
+            );
+        }
+
+        return parts["query"]
+            .Value.TrimStart('?')
+            .Split('&', StringSplitOptions.RemoveEmptyEntries)
+            .Aggregate(new S3Url(parts["bucket"].Value, parts["key"].Value, parts["query"].Value), With);
+    }
+
+    public override string ToString() => $"{Scheme}{Bucket}/{Key}{Query}";
+
+    private static S3Url With(S3Url url, string parameter) =>
+        parameter.Split('=', 2) switch
+        {
+            ["endpoint", var value] => url with { Endpoint = EndpointOf(Uri.UnescapeDataString(value)) },
+            ["region", var value] when RegionName().IsMatch(value) => url with { Region = value },
+            ["path-style", var value] when bool.TryParse(value, out bool isOn) => url with { PathStyle = isOn },
+            ["timeout", var value] when GoDuration.Parse(value) is { TotalSeconds: >= 1 } timeout => url with { Timeout = timeout },
+            _ => throw new FormatException(
+                $"The URL takes only these parameters: endpoint=URL, region=NAME, path-style=true or false, and timeout=DURATION of at least 1s. {Credentials}"
+            ),
+        };
+
+    private static string EndpointOf(string text) =>
+        text.Contains('@', StringComparison.Ordinal) ? throw new FormatException(Credentials)
+        : Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Scheme: "http" or "https", Query: "", Fragment: "" } ? text
+        : throw new FormatException("The endpoint in the URL must have the form https://HOST:PORT or http://HOST:PORT.");
+
+    [GeneratedRegex(@"^s3://(?<bucket>[A-Za-z0-9][A-Za-z0-9._-]*)(/(?<key>((?!\.\.?(/|\?|\z))[^/?\p{Cc}]+(/|(?=\?|\z)))*))?(?<query>\?.*)?\z")]
+    private static partial Regex Form();
+
+    [GeneratedRegex(@"^[A-Za-z0-9-]+\z")]
+    private static partial Regex RegionName();
+}

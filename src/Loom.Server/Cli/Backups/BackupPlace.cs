@@ -1,0 +1,60 @@
+using Loom.S3;
+using Loom.Store;
+using Loom.Store.Backups;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary>Turns the argument of a command into a storage and a name: it is a path, or a URL of S3.</summary>
+internal static class BackupPlace
+{
+    public static bool IsUrl(string text) => text.StartsWith(S3Url.Scheme, StringComparison.Ordinal);
+
+    /// <summary>A folder, or a prefix.</summary>
+    public static LoomBackupStorage OfMany(string text) =>
+        IsUrl(text) ? Parsed(() => new LoomS3Storage(text)) : new BackupFolder(text);
+
+    /// <summary>A file, or an object.</summary>
+    public static (LoomBackupStorage Storage, string Name) OfOne(string text) =>
+        !IsUrl(text) ? (BackupFolder.Anywhere, text)
+        : Parsed(() => LoomS3Storage.OfObject(text)) is (var storage, { Length: > 0 } name) ? (storage, name)
+        : throw CommandException.Usage("the URL names no object", "write s3://BUCKET/PREFIX/NAME; loom backup list shows the names");
+
+    /// <summary>The newest backup, if the text names a folder or a prefix. Else the text.</summary>
+    public static string Newest(string text, CancellationToken cancellationToken)
+    {
+        if (IsUrl(text) ? IsObject(text, cancellationToken) : !Directory.Exists(text))
+        {
+            return text;
+        }
+
+        return LoomBackup.List(OfMany(text), cancellationToken) is [.., var newest]
+            ? newest.Path
+            : throw CommandException.Failure($"{text} holds no backup", $"name the {(IsUrl(text) ? "--backup-url" : "--backup-dir")} of a member");
+    }
+
+    private static bool IsObject(string url, CancellationToken cancellationToken)
+    {
+        (LoomBackupStorage storage, string name) = Parsed(() => LoomS3Storage.OfObject(url));
+        try
+        {
+            // Some servers show a prefix as an empty object.
+            return name.Length > 0 && storage.LengthOf(name, cancellationToken) > 0;
+        }
+        catch (FileNotFoundException)
+        {
+            return false;
+        }
+    }
+
+    private static T Parsed<T>(Func<T> parse)
+    {
+        try
+        {
+            return parse();
+        }
+        catch (FormatException exception)
+        {
+            throw CommandException.Usage("the URL cannot be used", exception.Message);
+        }
+    }
+}
