@@ -59,15 +59,31 @@ public sealed class LoomS3Storage : LoomBackupStorage
     internal override List<StoredFile> List(CancellationToken cancellationToken)
     {
         List<StoredFile> files = [];
-        ListObjectsV2Request request = new() { BucketName = Bucket, Prefix = prefix, Delimiter = "/" };
+        ListObjectsV2Request request = new()
+        {
+            BucketName = Bucket,
+            Prefix = prefix,
+            Delimiter = "/",
+        };
         while (true)
         {
-            ListObjectsV2Response page = connection.Call("list the objects", (s3, token) => s3.ListObjectsV2Async(request, token), cancellationToken);
+            ListObjectsV2Response page = connection.Call(
+                "list the objects",
+                (s3, token) => s3.ListObjectsV2Async(request, token),
+                cancellationToken
+            );
             files.AddRange(
                 from one in page.S3Objects ?? []
                 // An archived object cannot be read. The rule that has moved it also decides on its end.
-                where IsInside(one.Key) && one.StorageClass != S3StorageClass.Glacier && one.StorageClass != S3StorageClass.DeepArchive
-                select new StoredFile(one.Key[prefix.Length..], one.Size ?? 0, (one.LastModified ?? DateTime.UnixEpoch).ToUniversalTime())
+                where
+                    IsInside(one.Key)
+                    && one.StorageClass != S3StorageClass.Glacier
+                    && one.StorageClass != S3StorageClass.DeepArchive
+                select new StoredFile(
+                    one.Key[prefix.Length..],
+                    one.Size ?? 0,
+                    (one.LastModified ?? DateTime.UnixEpoch).ToUniversalTime()
+                )
             );
             if (page.IsTruncated != true)
             {
@@ -89,18 +105,33 @@ public sealed class LoomS3Storage : LoomBackupStorage
         ];
 
     internal override long LengthOf(string name, CancellationToken cancellationToken) =>
-        connection
-            .Call($"look at {KeyOf(name)}", (s3, token) => s3.GetObjectMetadataAsync(Bucket, KeyOf(name), token), cancellationToken)
-            .ContentLength;
+        Head(name, cancellationToken).ContentLength;
+
+    internal GetObjectMetadataResponse Head(string name, CancellationToken cancellationToken) =>
+        connection.Call(
+            $"look at {KeyOf(name)}",
+            (s3, token) => s3.GetObjectMetadataAsync(Bucket, KeyOf(name), token),
+            cancellationToken
+        );
 
     internal override Stream OpenRead(string name, int? limit, CancellationToken cancellationToken) =>
         new S3Download(
             connection,
-            new GetObjectRequest { BucketName = Bucket, Key = KeyOf(name), ByteRange = limit is int bytes ? new ByteRange(0, bytes - 1) : null },
+            new GetObjectRequest
+            {
+                BucketName = Bucket,
+                Key = KeyOf(name),
+                ByteRange = limit is int bytes ? new ByteRange(0, bytes - 1) : null,
+            },
             cancellationToken
         );
 
-    internal override BackupPart BeginPart(string name, bool overwrite, long expectedBytes, CancellationToken cancellationToken)
+    internal override BackupPart BeginPart(
+        string name,
+        bool overwrite,
+        long expectedBytes,
+        CancellationToken cancellationToken
+    )
     {
         RequireFree(name, overwrite, cancellationToken);
         AbortUploads(name, cancellationToken);
@@ -114,7 +145,11 @@ public sealed class LoomS3Storage : LoomBackupStorage
     }
 
     internal override void Delete(string name, CancellationToken cancellationToken) =>
-        connection.Call($"delete {KeyOf(name)}", (s3, token) => s3.DeleteObjectAsync(Bucket, KeyOf(name), token), cancellationToken);
+        connection.Call(
+            $"delete {KeyOf(name)}",
+            (s3, token) => s3.DeleteObjectAsync(Bucket, KeyOf(name), token),
+            cancellationToken
+        );
 
     internal void RequireFree(string name, bool overwrite, CancellationToken cancellationToken)
     {
@@ -144,7 +179,9 @@ public sealed class LoomS3Storage : LoomBackupStorage
 
     /// <summary>Directly below the prefix. Not every server heeds the delimiter.</summary>
     private bool IsInside(string key) =>
-        key.Length > prefix.Length && key.StartsWith(prefix, StringComparison.Ordinal) && key.IndexOf('/', prefix.Length) < 0;
+        key.Length > prefix.Length
+        && key.StartsWith(prefix, StringComparison.Ordinal)
+        && key.IndexOf('/', prefix.Length) < 0;
 
     private void AbortUploads(string name, CancellationToken cancellationToken)
     {
@@ -163,7 +200,11 @@ public sealed class LoomS3Storage : LoomBackupStorage
         ListMultipartUploadsRequest request = new() { BucketName = Bucket, Prefix = prefix };
         while (true)
         {
-            ListMultipartUploadsResponse page = connection.Call("list the uploads", (s3, token) => s3.ListMultipartUploadsAsync(request, token), cancellationToken);
+            ListMultipartUploadsResponse page = connection.Call(
+                "list the uploads",
+                (s3, token) => s3.ListMultipartUploadsAsync(request, token),
+                cancellationToken
+            );
             uploads.AddRange((page.MultipartUploads ?? []).Where(upload => IsInside(upload.Key)));
             if (page.IsTruncated != true)
             {

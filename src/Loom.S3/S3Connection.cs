@@ -63,7 +63,10 @@ internal sealed class S3Connection(S3Url url, IAmazonS3? given)
         if ((url.Endpoint ?? config.ServiceURL) is { } endpoint)
         {
             config.ServiceURL = endpoint;
-            config.AuthenticationRegion = url.Region ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION") ?? "us-east-1";
+            config.AuthenticationRegion = url.Region
+                ?? Variable("AWS_REGION")
+                ?? Variable("AWS_DEFAULT_REGION")
+                ?? "us-east-1";
         }
         else if (url.Region is not null)
         {
@@ -81,17 +84,24 @@ internal sealed class S3Connection(S3Url url, IAmazonS3? given)
     private static IOException Explain(string failed, Exception exception) =>
         exception switch
         {
-            AmazonS3Exception { StatusCode: HttpStatusCode.NotFound, ErrorCode: not ("NoSuchBucket" or "NoSuchUpload") } =>
-                new FileNotFoundException($"{failed}: there is no such object."),
+            AmazonS3Exception
+            {
+                StatusCode: HttpStatusCode.NotFound,
+                ErrorCode: not ("NoSuchBucket" or "NoSuchUpload")
+            } => new FileNotFoundException($"{failed}: there is no such object."),
             AmazonS3Exception { StatusCode: > 0 } refusal => new S3Exception(
                 $"{failed}: the server responded {(int)refusal.StatusCode} {refusal.ErrorCode}. {Advice(refusal)}"
             ),
             AmazonClientException or AmazonSecurityTokenServiceException => new S3Exception(
                 $"{failed}: no usable credentials or no region were found. Set AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION, or check the profile or the role."
             ),
-            _ when exception.GetBaseException() is var cause and (IOException or HttpRequestException or SocketException or AuthenticationException) =>
+            _ when exception.GetBaseException()
+                    is var cause
+                        and (IOException or HttpRequestException or SocketException or AuthenticationException) =>
                 new S3Exception($"{failed}: {cause.Message.TrimEnd('.')}. Check the endpoint and the network."),
-            _ => new S3Exception($"{failed}: {exception.GetBaseException().GetType().Name}. Check the endpoint and the credentials."),
+            _ => new S3Exception(
+                $"{failed}: {exception.GetBaseException().GetType().Name}. Check the endpoint and the credentials."
+            ),
         };
 
     private static string Advice(AmazonS3Exception refusal) =>

@@ -33,7 +33,11 @@ internal sealed class S3Download : ForwardOnlyStream
     {
         if (unread.IsEmpty)
         {
-            int got = connection.Call(what, (_, token) => response.ResponseStream.ReadAsync(received, token).AsTask(), cancellationToken);
+            int got = connection.Call(
+                what,
+                (_, token) => response.ResponseStream.ReadAsync(received, token).AsTask(),
+                cancellationToken
+            );
             unread = received.AsMemory(0, got);
         }
 

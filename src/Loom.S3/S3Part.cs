@@ -48,7 +48,13 @@ internal sealed class S3Part(
     {
         Send();
         (tag, upload, piece) = (upload!.Complete(), null, []);
-        GetObjectRequest Request() => new() { BucketName = connection.Url.Bucket, Key = key, EtagToMatch = tag };
+        GetObjectRequest Request() =>
+            new()
+            {
+                BucketName = connection.Url.Bucket,
+                Key = key,
+                EtagToMatch = tag,
+            };
         return new BackupSource(
             storage.PathOf(name + Suffix),
             () => new S3Download(connection, Request(), cancellationToken),
@@ -61,7 +67,15 @@ internal sealed class S3Part(
         upload = new S3Upload(connection, storage.KeyOf(name), cancellationToken);
         for (long from = 0; from < length; from += S3Upload.PieceBytes)
         {
-            upload.Copy(key, tag!, from, Math.Min(S3Upload.PieceBytes, length - from));
+            upload.Copy(key, from, Math.Min(S3Upload.PieceBytes, length - from));
+        }
+
+        // A condition on the copy would be simpler, but SeaweedFS 4.18 refuses it for the object of a multipart upload.
+        if (storage.Head(name + Suffix, cancellationToken).ETag.Trim('"') != tag!.Trim('"'))
+        {
+            throw new S3Exception(
+                $"Another program has replaced {key} after its test. Save one backup of a name at a time."
+            );
         }
 
         storage.RequireFree(name, overwrite, cancellationToken);
@@ -72,7 +86,9 @@ internal sealed class S3Part(
         if (storage.LengthOf(name, cancellationToken) is long copied && copied != length)
         {
             storage.Delete(name, cancellationToken);
-            throw new S3Exception($"The server's copy of {key} has {copied} bytes in place of {length}. Check the server.");
+            throw new S3Exception(
+                $"The server's copy of {key} has {copied} bytes in place of {length}. Check the server."
+            );
         }
     }
 

@@ -21,7 +21,9 @@ internal sealed class S3Upload
     public S3Upload(S3Connection connection, string key, CancellationToken cancellationToken)
     {
         (this.connection, this.key, this.cancellationToken) = (connection, key, cancellationToken);
-        id = connection.Call($"begin {key}", (s3, token) => s3.InitiateMultipartUploadAsync(Bucket, key, token), cancellationToken).UploadId;
+        id = connection
+            .Call($"begin {key}", (s3, token) => s3.InitiateMultipartUploadAsync(Bucket, key, token), cancellationToken)
+            .UploadId;
     }
 
     private string Bucket => connection.Url.Bucket;
@@ -29,7 +31,9 @@ internal sealed class S3Upload
     private int Next =>
         pieces.Count < MaxPieces
             ? pieces.Count + 1
-            : throw new S3Exception("A backup in S3 has at most 156 GiB, and this one is larger. Write it to a folder.");
+            : throw new S3Exception(
+                "A backup in S3 has at most 156 GiB, and this one is larger. Write it to a folder."
+            );
 
     [SuppressMessage("Security", "CA5351", Justification = "Object Lock needs this checksum. It protects no secret.")]
     public void Send(byte[] bytes, int count)
@@ -49,14 +53,13 @@ internal sealed class S3Upload
         Add(connection.Call($"write {key}", (s3, token) => s3.UploadPartAsync(request, token), cancellationToken).ETag);
     }
 
-    /// <summary>The server copies the next piece from another object, which must still have this tag.</summary>
-    public void Copy(string source, string tag, long from, long count)
+    /// <summary>The server copies the next piece from another object.</summary>
+    public void Copy(string source, long from, long count)
     {
         CopyPartRequest request = new()
         {
             SourceBucket = Bucket,
             SourceKey = source,
-            ETagToMatch = [tag],
             FirstByte = from,
             LastByte = from + count - 1,
             DestinationBucket = Bucket,
@@ -77,7 +80,9 @@ internal sealed class S3Upload
             UploadId = id,
             PartETags = pieces,
         };
-        return connection.Call($"complete {key}", (s3, token) => s3.CompleteMultipartUploadAsync(request, token), cancellationToken).ETag;
+        return connection
+            .Call($"complete {key}", (s3, token) => s3.CompleteMultipartUploadAsync(request, token), cancellationToken)
+            .ETag;
     }
 
     public void Abort(CancellationToken limit) => Abort(connection, key, id, limit);

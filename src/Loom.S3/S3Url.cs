@@ -50,7 +50,10 @@ internal sealed partial record S3Url(string Bucket, string Key, string Query)
             ["endpoint", var value] => url with { Endpoint = EndpointOf(Uri.UnescapeDataString(value)) },
             ["region", var value] when RegionName().IsMatch(value) => url with { Region = value },
             ["path-style", var value] when bool.TryParse(value, out bool isOn) => url with { PathStyle = isOn },
-            ["timeout", var value] when GoDuration.Parse(value) is { TotalSeconds: >= 1 } timeout => url with { Timeout = timeout },
+            ["timeout", var value] when GoDuration.Parse(value) is { TotalSeconds: >= 1 } timeout => url with
+            {
+                Timeout = timeout,
+            },
             _ => throw new FormatException(
                 $"The URL takes only these parameters: endpoint=URL, region=NAME, path-style=true or false, and timeout=DURATION of at least 1s. {Credentials}"
             ),
@@ -58,10 +61,16 @@ internal sealed partial record S3Url(string Bucket, string Key, string Query)
 
     private static string EndpointOf(string text) =>
         text.Contains('@', StringComparison.Ordinal) ? throw new FormatException(Credentials)
-        : Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Scheme: "http" or "https", Query: "", Fragment: "" } ? text
-        : throw new FormatException("The endpoint in the URL must have the form https://HOST:PORT or http://HOST:PORT.");
+        : Uri.TryCreate(text, UriKind.Absolute, out Uri? uri)
+        && uri is { Scheme: "http" or "https", Query: "", Fragment: "" }
+            ? text
+        : throw new FormatException(
+            "The endpoint in the URL must have the form https://HOST:PORT or http://HOST:PORT."
+        );
 
-    [GeneratedRegex(@"^s3://(?<bucket>[A-Za-z0-9][A-Za-z0-9._-]*)(/(?<key>((?!\.\.?(/|\?|\z))[^/?\p{Cc}]+(/|(?=\?|\z)))*))?(?<query>\?.*)?\z")]
+    [GeneratedRegex(
+        @"^s3://(?<bucket>[A-Za-z0-9][A-Za-z0-9._-]*)(/(?<key>((?!\.\.?(/|\?|\z))[^/?\p{Cc}]+(/|(?=\?|\z)))*))?(?<query>\?.*)?\z"
+    )]
     private static partial Regex Form();
 
     [GeneratedRegex(@"^[A-Za-z0-9-]+\z")]

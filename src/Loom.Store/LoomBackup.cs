@@ -71,7 +71,10 @@ public static partial class LoomBackup
 
     /// <summary>The backups in a storage, as the overload with a folder lists them.</summary>
     /// <exception cref="IOException">The storage, or a scheduled backup in it, cannot be read.</exception>
-    public static IReadOnlyList<LoomBackupFile> List(LoomBackupStorage storage, CancellationToken cancellationToken = default)
+    public static IReadOnlyList<LoomBackupFile> List(
+        LoomBackupStorage storage,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(storage);
         return BackupListing.Of(storage, cancellationToken);
@@ -154,6 +157,9 @@ public static partial class LoomBackup
         return Task.Run(() => BackupCopy.Run(source, destination, keys, cancellationToken), cancellationToken);
     }
 
-    internal static LoomBackupReport Verify(BackupSource source, LoomBackupKeys? keys, CancellationToken cancellationToken) =>
-        BackupFile.Inspect(source, keys, read: null, cancellationToken).Report;
+    internal static LoomBackupReport Verify(
+        BackupSource source,
+        LoomBackupKeys? keys,
+        CancellationToken cancellationToken
+    ) => BackupFile.Inspect(source, keys, read: null, cancellationToken).Report;
 }

@@ -11,6 +11,7 @@ internal sealed class Relay : IDisposable
     private readonly CancellationTokenSource ended = new();
     private readonly IPEndPoint target;
     private long budget = long.MaxValue;
+    private long untilFrozen = long.MaxValue;
     private volatile bool isFrozen;
     private volatile byte[]? blocked;
     private volatile int delayMilliseconds;
@@ -30,6 +31,18 @@ internal sealed class Relay : IDisposable
 
     /// <summary>Closes its connections, and each later one. It keeps its port, so no other test gets it.</summary>
     public void Break() => ended.Cancel();
+
+    public bool IsFrozen => isFrozen;
+
+    /// <summary>Freezes when the node has received this many more bytes.</summary>
+    public void FreezeAfter(long bytes) => Interlocked.Exchange(ref untilFrozen, bytes);
+
+    /// <summary>New connections work again. Those that were frozen have lost bytes.</summary>
+    public void Thaw()
+    {
+        FreezeAfter(long.MaxValue);
+        isFrozen = false;
+    }
 
     /// <summary>Breaks when the node has sent this many more bytes.</summary>
     public void BreakAfter(long bytes) => Interlocked.Exchange(ref budget, bytes);
@@ -87,6 +100,11 @@ internal sealed class Relay : IDisposable
 
             if (!isFromNode)
             {
+                if (Interlocked.Add(ref untilFrozen, -count) < 0)
+                {
+                    Freeze();
+                }
+
                 greeting.AddRange(buffer.Take(Math.Min(count, 128 - greeting.Count)));
                 if (blocked is { } ids && greeting.ToArray().AsSpan().IndexOf(ids) >= 0)
                 {

@@ -13,7 +13,11 @@ internal static class NodeOptionTable
         );
 
     public static TextOption BackupUrl { get; } =
-        new(nameof(BackupUrl), "", "s3://BUCKET/PREFIX for the scheduled backups, in place of a folder; members may share it");
+        new(
+            nameof(BackupUrl),
+            "",
+            "s3://BUCKET/PREFIX for the scheduled backups, in place of a folder; members may share it"
+        );
 
     public static RangeOption<int> MaxConcurrentStreams { get; } =
         new(nameof(MaxConcurrentStreams), int.MaxValue, OptionText.Count, "most streams per client connection")

@@ -37,7 +37,7 @@ internal static class ObserverSettings
                 "audit-retention-bytes",
                 "backup-schedule",
                 "backup-dir",
-"backup-url",
+                "backup-url",
                 "backup-key-file",
                 "backup-keep",
                 "backup-keep-days",

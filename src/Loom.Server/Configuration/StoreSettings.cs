@@ -60,7 +60,7 @@ internal static class StoreSettings
             AutoCompactionRevisions = compactionRevisions,
             BackupSchedule = sources.Text("backup-schedule"),
             BackupDirectory = BackupFolder(sources),
-BackupStorage = BackupStorage(sources),
+            BackupStorage = BackupStorage(sources),
             BackupKeyFile = sources.Text("backup-key-file"),
             BackupKeep = sources.Number<int>("backup-keep"),
             BackupKeepDays = sources.Number<int>("backup-keep-days"),
@@ -73,7 +73,10 @@ BackupStorage = BackupStorage(sources),
 
     private static string BackupFolder(SettingSources sources) =>
         sources.Text("backup-dir") is var folder && folder.StartsWith(S3Url.Scheme, StringComparison.Ordinal)
-            ? throw new ConfigurationException($"--backup-dir is a URL{sources.Origin("backup-dir")}", "give it as --backup-url")
+            ? throw new ConfigurationException(
+                $"--backup-dir is a URL{sources.Origin("backup-dir")}",
+                "give it as --backup-url"
+            )
             : folder;
 
     private static LoomS3Storage? BackupStorage(SettingSources sources)
@@ -84,7 +87,10 @@ BackupStorage = BackupStorage(sources),
         }
         catch (FormatException exception)
         {
-            throw new ConfigurationException($"--backup-url cannot be used{sources.Origin("backup-url")}", exception.Message);
+            throw new ConfigurationException(
+                $"--backup-url cannot be used{sources.Origin("backup-url")}",
+                exception.Message
+            );
         }
     }
 

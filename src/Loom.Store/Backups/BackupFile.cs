@@ -108,7 +108,12 @@ internal static class BackupFile
 
     /// <summary>Whether a file begins as a backup does. Reads a few bytes only.</summary>
     /// <remarks><paramref name="keyId"/> is the key that it names; null: it is not encrypted, or its head cannot be read.</remarks>
-    public static bool BeginsAsBackup(LoomBackupStorage storage, string name, out string? keyId, CancellationToken cancellationToken)
+    public static bool BeginsAsBackup(
+        LoomBackupStorage storage,
+        string name,
+        out string? keyId,
+        CancellationToken cancellationToken
+    )
     {
         using Stream file = storage.OpenRead(name, SegmentCipher.HeadBytes, cancellationToken);
         ReadOnlySpan<byte> head = ReadHead(file);

@@ -88,7 +88,7 @@ internal sealed class BackupFolder(string directory) : LoomBackupStorage
 
     internal override void Delete(string name, CancellationToken cancellationToken) => File.Delete(PathOf(name));
 
-    private static void RequireFree(string path, bool overwrite)
+    public static void RequireFree(string path, bool overwrite)
     {
         if (Directory.Exists(path) || (!overwrite && File.Exists(path)))
         {

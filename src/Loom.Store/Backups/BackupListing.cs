@@ -7,7 +7,8 @@ internal static class BackupListing
 {
     public static List<LoomBackupFile> Of(LoomBackupStorage storage, CancellationToken cancellationToken) =>
         [
-            .. storage.List(cancellationToken)
+            .. storage
+                .List(cancellationToken)
                 .Where(file => !file.Name.EndsWith(BackupPart.Suffix, StringComparison.Ordinal))
                 .Select(file => Describe(storage, file, cancellationToken))
                 .OfType<LoomBackupFile>()
@@ -16,19 +17,24 @@ internal static class BackupListing
         ];
 
     /// <summary>A file with the name of a scheduled backup is listed also when it is damaged: a test must find that.</summary>
-    private static LoomBackupFile? Describe(LoomBackupStorage storage, StoredFile file, CancellationToken cancellationToken)
+    private static LoomBackupFile? Describe(
+        LoomBackupStorage storage,
+        StoredFile file,
+        CancellationToken cancellationToken
+    )
     {
         BackupName? name = BackupName.Parse(file.Name);
         try
         {
             // A pipe has no length, and opening it would wait for a writer.
             string? keyId = null;
-            bool isBackup = file.Bytes > 0 && BackupFile.BeginsAsBackup(storage, file.Name, out keyId, cancellationToken);
+            bool isBackup =
+                file.Bytes > 0 && BackupFile.BeginsAsBackup(storage, file.Name, out keyId, cancellationToken);
             return isBackup || name is not null
                 ? new LoomBackupFile
                 {
                     Path = storage.PathOf(file.Name),
- Name = file.Name,
+                    Name = file.Name,
                     Bytes = file.Bytes,
                     Time = name?.Time ?? file.Written,
                     Member = name?.Member,
@@ -39,9 +45,7 @@ internal static class BackupListing
                 : null;
         }
         catch (Exception exception)
-            when (exception is FileNotFoundException
-                || (name is null && BackupFile.IsOfOneFile(exception))
-            )
+            when (exception is FileNotFoundException || (name is null && BackupFile.IsOfOneFile(exception)))
         {
             // Retention has deleted it a moment ago, or it is the file of another program.
             return null;

@@ -49,7 +49,7 @@ public sealed class LoomBackupKeys
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static LoomBackupKeys Create(string path)
     {
-        BackupFile.RequireFree(path, overwrite: false);
+        BackupFolder.RequireFree(path, overwrite: false);
         using (FileStream file = BackupFile.CreatePrivate(path))
         {
             Append(path, file, Introduction + NewKey());

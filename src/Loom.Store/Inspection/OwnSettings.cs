@@ -52,7 +52,7 @@ internal static class OwnSettings
             [nameof(options.AuditRetentionBytes)] = OptionText.Count(options.AuditRetentionBytes),
             [nameof(options.BackupSchedule)] = options.BackupSchedule,
             [nameof(options.BackupDirectory)] = options.BackupDirectory,
-[nameof(options.BackupStorage)] = options.BackupStorage?.Location ?? "",
+            [nameof(options.BackupStorage)] = options.BackupStorage?.Location ?? "",
             [nameof(options.BackupKeyFile)] = options.BackupKeyFile,
         };
 

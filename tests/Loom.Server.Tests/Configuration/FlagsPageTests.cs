@@ -22,7 +22,7 @@ internal sealed class FlagsPageTests
         "audit-retention-bytes",
         "backup-schedule",
         "backup-dir",
-"backup-url",
+        "backup-url",
         "backup-key-file",
         "backup-keep",
         "backup-keep-days",

@@ -95,7 +95,10 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         }
 
         int looks = 0;
-        BackupAttempt attempt = new(store.Replica, Own(store, _ => fillsMeanwhile && looks++ == 0 ? 1L << 40 : 2 * store.Replica.Options.MinFreeDiskBytes));
+        BackupAttempt attempt = new(
+            store.Replica,
+            Own(store, _ => fillsMeanwhile && looks++ == 0 ? 1L << 40 : 2 * store.Replica.Options.MinFreeDiskBytes)
+        );
 
         NoSpaceException? full = await Assert.ThrowsAsync<NoSpaceException>(() =>
             attempt.RunAsync(Start.AddHours(1), default)
@@ -125,7 +128,13 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         Assert.That(name.ToString(), Does.Match("^[A-Za-z0-9%.-]+$"));
     }
 
-    private static OwnBackups Own(LoomStore store, Func<string, long>? freeBytes = null) => new(BackupSettings.StorageOf(store.Replica.Options, freeBytes), store.Replica.Options, Cluster, NullLogger.Instance);
+    private static OwnBackups Own(LoomStore store, Func<string, long>? freeBytes = null) =>
+        new(
+            BackupSettings.StorageOf(store.Replica.Options, freeBytes),
+            store.Replica.Options,
+            Cluster,
+            NullLogger.Instance
+        );
 
     private static BackupAttempt Attempt(LoomStore store, Action<string>? beforeTest = null) =>
         new(store.Replica, Own(store)) { BeforeTest = beforeTest };

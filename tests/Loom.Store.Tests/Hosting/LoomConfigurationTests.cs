@@ -20,7 +20,8 @@ internal sealed class LoomConfigurationTests
     {
         string[] options =
         [
-            .. Names(typeof(LoomOptions)).Where(name => name is not (nameof(LoomOptions.LoggerFactory) or nameof(LoomOptions.BackupStorage))),
+            .. Names(typeof(LoomOptions))
+                .Where(name => name is not (nameof(LoomOptions.LoggerFactory) or nameof(LoomOptions.BackupStorage))),
             .. Names(typeof(TlsOptions)).Select(name => "PeerTls:" + name),
         ];
         Assert.That(LoomConfiguration.KeyNames, Is.EquivalentTo(options));

@@ -45,7 +45,9 @@ internal static class BackupCommands
         BackupKeyOption key = new(command);
         return common.SetAction(command, async (parsed, session) =>
         {
-            string name = await LocalFiles.RunAsync(() => BackupPlace.Newest(NotEmpty(parsed, path), session.CancellationToken));
+            string name = await LocalFiles.RunAsync(() =>
+                BackupPlace.Newest(NotEmpty(parsed, path), session.CancellationToken)
+            );
             using BackupInput input = await BackupInput.OpenAsync(name, session);
             LoomBackupReport report = await LocalFiles.RunAsync(() =>
                 LoomBackup.TestRestore(input.Storage, input.Name, key.Load(parsed, session), session.CancellationToken)

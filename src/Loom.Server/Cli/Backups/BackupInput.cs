@@ -6,7 +6,8 @@ namespace Loom.Server.Cli.Backups;
 /// A backup as a file or an object that can be read twice: a restore verifies all of it before it writes. What comes from a pipe is
 /// copied as it is into a private temporary folder, which is removed with this.
 /// </summary>
-internal sealed class BackupInput((LoomBackupStorage Storage, string Name) place, DirectoryInfo? temporary) : IDisposable
+internal sealed class BackupInput((LoomBackupStorage Storage, string Name) place, DirectoryInfo? temporary)
+    : IDisposable
 {
     public LoomBackupStorage Storage => place.Storage;
 

@@ -17,7 +17,10 @@ internal static class BackupPlace
     public static (LoomBackupStorage Storage, string Name) OfOne(string text) =>
         !IsUrl(text) ? (BackupFolder.Anywhere, text)
         : Parsed(() => LoomS3Storage.OfObject(text)) is (var storage, { Length: > 0 } name) ? (storage, name)
-        : throw CommandException.Usage("the URL names no object", "write s3://BUCKET/PREFIX/NAME; loom backup list shows the names");
+        : throw CommandException.Usage(
+            "the URL names no object",
+            "write s3://BUCKET/PREFIX/NAME; loom backup list shows the names"
+        );
 
     /// <summary>The newest backup, if the text names a folder or a prefix. Else the text.</summary>
     public static string Newest(string text, CancellationToken cancellationToken)
@@ -29,7 +32,10 @@ internal static class BackupPlace
 
         return LoomBackup.List(OfMany(text), cancellationToken) is [.., var newest]
             ? newest.Path
-            : throw CommandException.Failure($"{text} holds no backup", $"name the {(IsUrl(text) ? "--backup-url" : "--backup-dir")} of a member");
+            : throw CommandException.Failure(
+                $"{text} holds no backup",
+                $"name the {(IsUrl(text) ? "--backup-url" : "--backup-dir")} of a member"
+            );
     }
 
     private static bool IsObject(string url, CancellationToken cancellationToken)

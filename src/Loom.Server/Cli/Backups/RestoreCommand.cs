@@ -57,7 +57,8 @@ internal static class RestoreCommand
             bool dry = parsed.GetValue(dryRun);
             LoomRestoreReport report = await LocalFiles.RunAsync(() =>
                 LoomBackup.Restore(
-                    input.Storage, input.Name,
+                    input.Storage,
+                    input.Name,
                     options,
                     parsed.GetValue(bump),
                     dry,

@@ -10,7 +10,10 @@ internal static class SaveCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> file = new("file") { Description = "the file to write, s3://BUCKET/PREFIX/NAME, or - for standard output" };
+        Argument<string> file = new("file")
+        {
+            Description = "the file to write, s3://BUCKET/PREFIX/NAME, or - for standard output",
+        };
         Option<bool> force = new("--force") { Description = "replace FILE if it exists" };
         Command command = new(
             "save",

@@ -26,7 +26,7 @@ internal static class VerifyCommand
         {
             string name = parsed.GetValue(path)!;
             bool isBackup = BackupPlace.IsUrl(name) || File.Exists(name);
- if (!isBackup && !Directory.Exists(name))
+            if (!isBackup && !Directory.Exists(name))
             {
                 throw CommandException.Failure(
                     $"there is no file or directory {name}",
@@ -35,9 +35,7 @@ internal static class VerifyCommand
             }
 
             return await LocalFiles.RunAsync(() =>
-isBackup
-                    ? VerifyBackup(name, key.Load(parsed, session), session)
-                    : VerifyDirectory(name, session.Data)
+                isBackup ? VerifyBackup(name, key.Load(parsed, session), session) : VerifyDirectory(name, session.Data)
             );
         });
     }
@@ -45,7 +43,10 @@ isBackup
     private static int VerifyBackup(string path, LoomBackupKeys? keys, CommandSession session)
     {
         (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
-        BackupText.Write(session.Data, LoomBackup.Verify(storage.SourceOf(name, session.CancellationToken), keys, session.CancellationToken));
+        BackupText.Write(
+            session.Data,
+            LoomBackup.Verify(storage.SourceOf(name, session.CancellationToken), keys, session.CancellationToken)
+        );
         return ExitCode.Ok;
     }
 

@@ -28,11 +28,12 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
         BackupName name = own.NameOf(now, StateHeader.Decode(snapshot.State.Header.Span).State.Revision);
         LoomBackupReport report = await BackupFile
             .WriteAsync(
-                own.Storage, name.ToString(),
+                own.Storage,
+                name.ToString(),
                 keys,
                 overwrite: false,
                 snapshot.State.EstimatedBytes,
- target => Task.Run(() => Copy(snapshot, target, cancellationToken), cancellationToken),
+                target => Task.Run(() => Copy(snapshot, target, cancellationToken), cancellationToken),
                 part => Test(part, keys, name.Revision, cancellationToken),
                 cancellationToken
             )
@@ -57,7 +58,12 @@ internal sealed class BackupAttempt(StoreReplica replica, OwnBackups own)
         hash = Convert.ToHexStringLower(last.Span);
     }
 
-    private LoomBackupReport Test(BackupSource part, LoomBackupKeys? keys, long revision, CancellationToken cancellationToken)
+    private LoomBackupReport Test(
+        BackupSource part,
+        LoomBackupKeys? keys,
+        long revision,
+        CancellationToken cancellationToken
+    )
     {
         BeforeTest?.Invoke(part.Path);
         LoomBackupReport report = BackupRehearsal.Run(part, keys, cancellationToken);

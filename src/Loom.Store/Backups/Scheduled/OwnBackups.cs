@@ -16,8 +16,13 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
     /// <summary>Newest first. The revision decides before the time, because a clock can be set back.</summary>
     public List<BackupName> List(CancellationToken cancellationToken) =>
         [
-            .. storage.List(cancellationToken)
-                .Where(file => file is { Bytes: > 0, IsLink: false } && IsOwn(file.Name) && BeginsAsBackup(file.Name, cancellationToken))
+            .. storage
+                .List(cancellationToken)
+                .Where(file =>
+                    file is { Bytes: > 0, IsLink: false }
+                    && IsOwn(file.Name)
+                    && BeginsAsBackup(file.Name, cancellationToken)
+                )
                 .Select(file => BackupName.Parse(file.Name)!)
                 .OrderByDescending(name => name.Revision)
                 .ThenByDescending(name => name.Time),
@@ -42,9 +47,13 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
         foreach (BackupName old in all.Skip(options.BackupKeep).Except(daily).Reverse())
         {
             string name = old.ToString();
- if (name != taken.ToString() && TryDelete(name, () => storage.Delete(name, cancellationToken)))
+            if (name != taken.ToString() && TryDelete(name, () => storage.Delete(name, cancellationToken)))
             {
-                log.LogInformation(BackupEvents.BackupDeleted, "Retention deleted the old backup {Path}.", storage.PathOf(name));
+                log.LogInformation(
+                    BackupEvents.BackupDeleted,
+                    "Retention deleted the old backup {Path}.",
+                    storage.PathOf(name)
+                );
             }
         }
     }
@@ -62,7 +71,8 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
         }
     }
 
-    private bool IsOwn(string file) => BackupName.Parse(file) is { } name && name.Member == options.Name && name.Cluster == cluster;
+    private bool IsOwn(string file) =>
+        BackupName.Parse(file) is { } name && name.Member == options.Name && name.Cluster == cluster;
 
     private bool TryDelete(string name, Action delete)
     {
@@ -76,7 +86,7 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
             log.LogWarning(
                 BackupEvents.BackupNotDeleted,
                 "The old file {Path} cannot be deleted: {Reason} This member tries again at its next backup. Check the permissions there.",
-storage.PathOf(name),
+                storage.PathOf(name),
                 exception.Message
             );
             return false;

@@ -1,0 +1,404 @@
+using System.IO.Compression;
+using System.IO.Pipelines;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Amazon.S3.Model;
+using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.S3;
+using Loom.Scenarios.Processes;
+using Loom.Store;
+using Loom.Store.Backups;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Scenarios.S3;
+
+/// <summary>Backups of real processes on a real S3 server: kept, restored, cut off, and with a server that hangs.</summary>
+[NonParallelizable]
+[Category(Tier.Full)]
+public sealed class S3BackupTests
+{
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
+
+    private S3Server s3 = null!;
+    private string root = "";
+
+    private string KeyFile => Path.Combine(root, "key");
+
+    [OneTimeSetUp]
+    public async Task StartServerAsync()
+    {
+        root = Directory.CreateTempSubdirectory("loom-backups-").FullName;
+        _ = LoomBackupKeys.Create(KeyFile);
+        s3 = new S3Server();
+        await s3.StartAsync();
+    }
+
+    [OneTimeTearDown]
+    public void StopServer()
+    {
+        s3?.Dispose();
+        Directory.Delete(root, recursive: true);
+    }
+
+    [Test]
+    public async Task A_member_is_restored_from_its_scheduled_backup_of_several_pieces()
+    {
+        using ProcessCluster old = await StartAsync([]);
+        MemberProcess member = old.Members[0];
+        long revision = await FillAsync(member, megabytes: 34);
+        uint hash = HashOf(member, revision);
+        await RestartAsync(old, [.. Schedule(Url("restore"), "1h"), "--backup-key-file", KeyFile]);
+        await member.WaitUntilSaysAsync("has passed its test restore");
+        string name = (await s3.NamesAsync("restore")).Single();
+        string url = Url("restore/" + name);
+        member.Kill();
+
+        Assert.That(
+            await RunAsync(0, "backup", "list", Url("restore")),
+            Does.Contain(url).And.Contain(LoomBackupKeys.Load(KeyFile).Ids[0])
+        );
+        Assert.That(
+            await RunAsync(0, "backup", "test", Url("restore"), "--backup-key-file", KeyFile),
+            Does.Contain(name)
+        );
+        Assert.That(await RunAsync(1, "verify", url), Does.Contain("is encrypted with the key"));
+        Assert.That(
+            await RunAsync(1, "restore", Url("restore/none"), "--data-dir", root + "/none"),
+            Does.Contain("no such object")
+        );
+
+        using ProcessCluster restored = new([member.Name]);
+        await RunAsync(
+            0,
+            [
+                "restore",
+                url,
+                "--backup-key-file",
+                KeyFile,
+                "--bump-revision=0",
+                .. restored.FlagsOf(restored.Members[0]),
+            ]
+        );
+        await restored.ServeAsync();
+        Assert.That(HashOf(restored.Members[0], revision), Is.EqualTo(hash));
+    }
+
+    [Test]
+    public async Task Retention_deletes_no_object_or_upload_of_another_member_cluster_or_program()
+    {
+        using ProcessCluster cluster = await StartAsync(Schedule(Url("keep"), "1h"));
+        await cluster.Members[0].WaitUntilSaysAsync("has passed its test restore");
+        string first = (await s3.NamesAsync("keep")).Single();
+        BackupName old = BackupName.Parse(first)! with { Revision = 0 };
+        string[] copies =
+        [
+            $"{old with { Member = "other" }}",
+            $"{old with { Member = "other" }}.part",
+            $"{old with { Cluster = 1 }}",
+            $"{old}.keep",
+            $"below/{old}",
+        ];
+        foreach (string copy in copies)
+        {
+            await s3.Client.CopyObjectAsync(S3Server.Bucket, "keep/" + first, S3Server.Bucket, "keep/" + copy);
+        }
+
+        await s3.Client.CopyObjectAsync(S3Server.Bucket, "keep/" + first, S3Server.Bucket, $"keep{old}");
+        await s3.PutAsync($"keep/{old}", "it has the name, and is no backup");
+        await s3.PutAsync($"keep/{old}.part", "of a backup that was killed in its test");
+        string foreign = (
+            await s3.Client.InitiateMultipartUploadAsync(S3Server.Bucket, $"keep/{old with { Cluster = 1 }}.part")
+        ).UploadId;
+        string[] others = [.. copies, $"{old}"];
+
+        await RestartAsync(cluster, [.. Schedule(Url("keep"), "1s"), "--backup-keep", "2"]);
+        await Wait.UntilAsync(() => Regex.Count(cluster.Members[0].Error, "Retention deleted") >= 2, cluster.Outputs);
+        await Wait.UntilAsync(
+            () => s3.NamesAsync("keep"),
+            names =>
+                names.Except(others).ToArray() is { Length: 2 } own
+                && own.All(name => BackupName.Parse(name)?.Revision > 0),
+            names => string.Join('\n', names)
+        );
+
+        Assert.That(await s3.NamesAsync("keep"), Is.SupersetOf(others).And.No.Member(first));
+        Assert.That((await s3.UploadsAsync("keep")).Select(upload => upload.UploadId), Has.Member(foreign));
+        Assert.That((await s3.Client.GetObjectMetadataAsync(S3Server.Bucket, $"keep{old}")).ContentLength, Is.Positive);
+    }
+
+    [Test]
+    public async Task An_upload_that_is_cut_off_is_no_backup_and_its_pieces_are_removed()
+    {
+        using Relay relay = new(s3.Endpoint);
+        using ProcessCluster cluster = await StartAsync(Schedule(Url("cut"), "1h"));
+        MemberProcess member = cluster.Members[0];
+        await member.WaitUntilSaysAsync("has passed its test restore");
+        string[] before = await s3.NamesAsync("cut");
+        long revision = await FillAsync(member, megabytes: 26);
+
+        // The first piece arrives whole, and the second does not.
+        relay.FreezeAfter(20 << 20);
+        await RestartAsync(cluster, [.. Schedule(Url("cut", relay.Endpoint), "1s"), "--backup-keep", "1"]);
+        await Wait.UntilAsync(() => relay.IsFrozen, cluster.Outputs);
+        member.Kill();
+
+        MultipartUpload cut = (await s3.UploadsAsync("cut")).Single();
+        Assert.That(
+            (await s3.Client.ListPartsAsync(S3Server.Bucket, cut.Key, cut.UploadId)).Parts,
+            Has.Count.EqualTo(1)
+        );
+        Assert.That(await s3.NamesAsync("cut"), Is.EqualTo(before));
+        Assert.That(await RunAsync(0, "backup", "test", Url("cut")), Does.Contain(before.Single()));
+
+        await RestartAsync(cluster, [.. Schedule(Url("cut"), "1s"), "--backup-keep", "1"]);
+        await member.WaitUntilSaysAsync("has passed its test restore");
+        Assert.That((await s3.UploadsAsync("cut")).Select(upload => upload.UploadId), Has.No.Member(cut.UploadId));
+        Assert.That(
+            await s3.NamesAsync("cut"),
+            Has.Some.EndWith($"-r{revision}.backup").And.No.Member(before.Single())
+        );
+    }
+
+    [Test]
+    public async Task A_server_that_hangs_shows_as_a_failed_backup_and_no_report_holds_the_credentials()
+    {
+        using Relay relay = new(s3.Endpoint);
+        relay.Freeze();
+        using ProcessCluster cluster = await StartAsync(Schedule(Url("hang", relay.Endpoint) + "&timeout=3s", "1s"));
+        MemberProcess member = cluster.Members[0];
+        string[] call = ["--endpoints", member.ClientUrl, "--timeout", "1m"];
+        await cluster.UntilAsync(async () =>
+            Regex.IsMatch(
+                await Http.GetStringAsync(new Uri(member.ClientUrl + "/metrics")),
+                "\nloom_backup_failures_total [1-9]"
+            )
+        );
+        await FillAsync(member, megabytes: 1);
+
+        Assert.That(await RunAsync(null, [.. call, "status"]), Does.Contain("within the timeout of 3s"));
+        Assert.That(await RunAsync(null, [.. call, "doctor"]), Does.Contain("backup-fails"));
+        string report = Path.Combine(root, "report.tar.gz");
+        await RunAsync(0, [.. call, "debug", "collect", "--file", report]);
+        Assert.That(
+            TextOf(report),
+            Does.Contain("s3://backups/hang").And.Not.Contain(S3Server.Secret).And.Not.Contain(S3Server.KeyId)
+        );
+
+        relay.Thaw();
+        await member.WaitUntilSaysAsync("has passed its test restore");
+        Assert.That(member.Error, Does.Not.Contain(S3Server.Secret).And.Not.Contain(S3Server.KeyId));
+    }
+
+    [Test]
+    public async Task Save_replaces_no_object_unasked_and_a_broken_download_is_not_called_damage()
+    {
+        using ProcessCluster cluster = await StartAsync([]);
+        await FillAsync(cluster.Members[0], megabytes: 2);
+        string[] save =
+        [
+            "--endpoints",
+            cluster.Members[0].ClientUrl,
+            "--timeout",
+            "1m",
+            "backup",
+            "save",
+            Url("save/a b%20.backup"),
+        ];
+        await RunAsync(0, save);
+        Assert.That(await RunAsync(1, save), Does.Contain("exists already"));
+        await RunAsync(0, [.. save, "--force"]);
+        Assert.That(await s3.NamesAsync("save"), Is.EqualTo(new[] { "a b%20.backup" }));
+
+        using Relay relay = new(s3.Endpoint);
+        relay.BreakAfter(1 << 20);
+        string directory = Path.Combine(root, "broken");
+        Assert.That(
+            await RunAsync(1, "restore", Url("save/a b%20.backup", relay.Endpoint), "--data-dir", directory),
+            Does.Contain("S3 could not read").And.Not.Contain("damaged")
+        );
+        Assert.That(Directory.Exists(directory), Is.False);
+    }
+
+    [Test]
+    public async Task An_application_uses_its_own_client_and_a_bad_backup_leaves_nothing_behind()
+    {
+        LoomS3Storage storage = new("s3://backups/embedded", s3.Client);
+        LoomOptions options = new()
+        {
+            DataDirectory = Path.Combine(root, "embedded"),
+            BackupSchedule = "1h",
+            BackupStorage = storage,
+        };
+        await using LoomStore store = await LoomStore.OpenAsync(options);
+        await Wait.UntilAsync(
+            () => s3.NamesAsync("embedded"),
+            names => names is [var one] && BackupName.Parse(one) is not null
+        );
+        string scheduled = LoomBackup.List(storage).Single().Name;
+
+        // The first fails its check. The source of the second breaks off behind its first piece.
+        await Assert.ThrowsAsync<LoomException>(() =>
+            LoomBackup.SaveAsync(new MemoryStream(new byte[100]), storage, "bad")
+        );
+        Pipe pipe = new(new PipeOptions(pauseWriterThreshold: 0));
+        await pipe.Writer.WriteAsync(new byte[17 << 20]);
+        Task saving = LoomBackup.SaveAsync(pipe.Reader.AsStream(), storage, "broken");
+        await Wait.UntilAsync(() => s3.UploadsAsync("embedded"), uploads => uploads.Count == 1);
+        await pipe.Writer.CompleteAsync(new IOException("the source broke off"));
+        await Assert.ThrowsAsync<IOException>(() => saving);
+
+        Assert.That(await s3.NamesAsync("embedded"), Is.EqualTo(new[] { scheduled }));
+        Assert.That(await s3.UploadsAsync("embedded"), Is.Empty);
+        LoomRestoreReport restored = LoomBackup.Restore(
+            storage,
+            scheduled,
+            new LoomOptions { DataDirectory = Path.Combine(root, "again") }
+        );
+        Assert.That(restored.Backup.Hash, Is.EqualTo(LoomBackup.TestRestore(storage, scheduled).Hash));
+    }
+
+    [Test]
+    public async Task Credentials_come_from_a_profile_or_a_web_identity_and_wrong_ones_are_not_shown()
+    {
+        string[] list = ["backup", "list", "s3://backups/none"];
+        Dictionary<string, string> With(params string[] pairs) =>
+            pairs
+                .Append($"AWS_ENDPOINT_URL_S3=http://{s3.Endpoint}")
+                .Append("AWS_EC2_METADATA_DISABLED=true")
+                .Select(pair => pair.Split('=', 2))
+                .ToDictionary(pair => pair[0], pair => pair[1]);
+        string profile = Path.Combine(root, "profile"),
+            token = Path.Combine(root, "token");
+        await File.WriteAllTextAsync(
+            profile,
+            $"[mine]\naws_access_key_id={S3Server.KeyId}\naws_secret_access_key={S3Server.Secret}\n"
+        );
+        await File.WriteAllTextAsync(token, "the-token-of-a-pod");
+
+        Assert.That(await RunAsync(With(), 1, list), Does.Contain("no usable credentials"));
+        Assert.That(
+            await RunAsync(
+                With($"AWS_ACCESS_KEY_ID={S3Server.KeyId}", "AWS_SECRET_ACCESS_KEY=a-wrong-secret"),
+                1,
+                list
+            ),
+            Does.Contain("403")
+                .And.Contain("Check the credentials")
+                .And.Not.Contain("a-wrong-secret")
+                .And.Not.Contain(S3Server.KeyId)
+        );
+        await RunAsync(With($"AWS_SHARED_CREDENTIALS_FILE={profile}", "AWS_PROFILE=mine"), 0, list);
+
+        string tokenService = $"http://127.0.0.1:{FreePorts.Take()}/";
+        using HttpListener listener = new() { Prefixes = { tokenService } };
+        listener.Start();
+        Task<string> asked = GiveCredentialsAsync(listener);
+        await RunAsync(
+            With(
+                $"AWS_WEB_IDENTITY_TOKEN_FILE={token}",
+                "AWS_ROLE_ARN=arn:aws:iam::123456789012:role/loom",
+                "AWS_REGION=eu-west-1",
+                $"AWS_ENDPOINT_URL_STS={tokenService}"
+            ),
+            1,
+            ["backup", "list", $"s3://backups?endpoint={tokenService}"]
+        );
+        Assert.That(
+            await asked.WaitAsync(Wait.Timeout),
+            Does.Contain("WebIdentityToken=the-token-of-a-pod")
+                .And.Contain($"Credential={S3Server.KeyId}/")
+                .And.Contain("the-session")
+        );
+    }
+
+    /// <summary>Stands in for AWS's token service, and refuses the call that follows. Returns both requests.</summary>
+    private static async Task<string> GiveCredentialsAsync(HttpListener listener)
+    {
+        HttpListenerContext call = await listener.GetContextAsync();
+        using StreamReader body = new(call.Request.InputStream);
+        string request = await body.ReadToEndAsync();
+        string response = $"""
+            <AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><AssumeRoleWithWebIdentityResult><Credentials>
+            <AccessKeyId>{S3Server.KeyId}</AccessKeyId><SecretAccessKey>{S3Server.Secret}</SecretAccessKey><SessionToken>the-session</SessionToken>
+            <Expiration>{DateTime.UtcNow.AddHours(
+                1
+            ):O}</Expiration></Credentials></AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
+            """;
+        call.Response.Close(Encoding.UTF8.GetBytes(response), willBlock: true);
+        call = await listener.GetContextAsync();
+        request += call.Request.Headers;
+        call.Response.StatusCode = 403;
+        call.Response.Close();
+        return request;
+    }
+
+    private static string[] Schedule(string url, string interval) =>
+        ["--backup-url", url, "--backup-schedule", interval];
+
+    private static async Task<ProcessCluster> StartAsync(string[] flags)
+    {
+        ProcessCluster cluster = new(["solo"]);
+        (cluster.Members[0].Environment, cluster.Members[0].Options) = (S3Server.Credentials, flags);
+        return await cluster.ServeAsync();
+    }
+
+    private static Task RestartAsync(ProcessCluster cluster, string[] flags)
+    {
+        cluster.Members[0].Kill();
+        cluster.Members[0].Options = flags;
+        return cluster.StartAsync();
+    }
+
+    /// <summary>Returns the revision of the last put.</summary>
+    private static async Task<long> FillAsync(MemberProcess member, int megabytes)
+    {
+        long revision = 0;
+        for (int i = 0; i < megabytes; i++)
+        {
+            PutRequest put = new()
+            {
+                Key = ByteString.CopyFromUtf8($"key-{i}"),
+                Value = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(1 << 20)),
+            };
+            revision = (await member.Kv().PutAsync(put)).Header.Revision;
+        }
+
+        return revision;
+    }
+
+    private static uint HashOf(MemberProcess member, long revision) =>
+        member.Maintenance().HashKV(new HashKVRequest { Revision = revision }).Hash;
+
+    private static string TextOf(string report)
+    {
+        using GZipStream unpacked = new(File.OpenRead(report), CompressionMode.Decompress);
+        using StreamReader reader = new(unpacked);
+        return reader.ReadToEnd();
+    }
+
+    private static Task<string> RunAsync(int? exitCode, params string[] arguments) =>
+        RunAsync(S3Server.Credentials, exitCode, arguments);
+
+    /// <summary>Returns all that the command printed.</summary>
+    private static async Task<string> RunAsync(
+        Dictionary<string, string> environment,
+        int? exitCode,
+        string[] arguments
+    )
+    {
+        using WatchedProcess process = new();
+        process.Start(
+            NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, arguments), environment: environment)
+        );
+        int code = await process.WaitForExitAsync();
+        Assert.That(code, Is.EqualTo(exitCode ?? code), () => process.Tail());
+        return Regex.Replace(string.Join(' ', process.Lines), @"\s+", " ");
+    }
+
+    private string Url(string key, string? endpoint = null) =>
+        $"s3://{S3Server.Bucket}/{key}?endpoint=http://{endpoint ?? s3.Endpoint}";
+}
