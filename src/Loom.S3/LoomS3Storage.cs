@@ -6,7 +6,7 @@ using Loom.Store.Model;
 namespace Loom.S3;
 
 /// <summary>
-/// Backups as objects below a prefix of an S3 bucket, for <see cref="LoomOptions.BackupStorage"/> and
+/// Backups as objects below a prefix of an S3-compatible bucket, for <see cref="LoomOptions.BackupStorage"/> and
 /// <see cref="LoomBackup"/>. An upload holds 16 MiB in memory. A backup has at most 156 GiB. Thread-safe.
 /// </summary>
 public sealed class LoomS3Storage : LoomBackupStorage
@@ -174,7 +174,7 @@ public sealed class LoomS3Storage : LoomBackupStorage
 
     private static string Advanced(string? before, string? next) =>
         string.IsNullOrEmpty(next) || next == before
-            ? throw new S3Exception("S3 could not list: the server gives no next page. Check the server.")
+            ? throw new S3Exception("The storage could not list: the server gives no next page. Check the server.")
             : next;
 
     /// <summary>Directly below the prefix. Not every server heeds the delimiter.</summary>

@@ -19,7 +19,7 @@ internal sealed class S3Connection(S3Url url, IAmazonS3? given)
     public S3Url Url => url;
 
     /// <summary>Blocks until the call has ended, or has run into the timeout.</summary>
-    /// <param name="what">Completes "S3 could not …".</param>
+    /// <param name="what">Completes "The storage could not …".</param>
     /// <param name="call">The request.</param>
     /// <param name="cancellationToken">Ends it.</param>
     public T Call<T>(string what, Func<IAmazonS3, CancellationToken, Task<T>> call, CancellationToken cancellationToken)
@@ -35,7 +35,7 @@ internal sealed class S3Connection(S3Url url, IAmazonS3? given)
         catch (Exception exception)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            string failed = $"S3 could not {what}";
+            string failed = $"The storage could not {what}";
             throw token.IsCancellationRequested
                 ? new S3Exception(
                     $"{failed} within the timeout of {GoDuration.Write(url.Timeout)}. Check the server and the network, or raise timeout= in the URL.",

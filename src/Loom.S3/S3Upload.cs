@@ -32,7 +32,7 @@ internal sealed class S3Upload
         pieces.Count < MaxPieces
             ? pieces.Count + 1
             : throw new S3Exception(
-                "A backup in S3 has at most 156 GiB, and this one is larger. Write it to a folder."
+                "A backup in a bucket has at most 156 GiB, and this one is larger. Write it to a folder."
             );
 
     [SuppressMessage("Security", "CA5351", Justification = "Object Lock needs this checksum. It protects no secret.")]

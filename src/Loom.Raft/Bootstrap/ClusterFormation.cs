@@ -56,7 +56,7 @@ internal sealed class ClusterFormation : IPeerGate
         this.localState = localState;
         this.changed = changed;
         memory = localState.Memory;
-        agreement = new InitialAgreement(identity, initial, localState.Proposal);
+        agreement = new InitialAgreement(identity, initial, localState.Proposal, localState.FormsWithStandbys);
         rejoin = new Rejoin(identity, localState.Self, localState.Seeking);
         cluster = new ClusterView(identity, initial, agreement);
         if (identity.IsFormed)

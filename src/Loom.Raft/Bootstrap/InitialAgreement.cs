@@ -39,18 +39,26 @@ internal sealed class InitialAgreement
     private readonly MemberId[] others;
     private readonly bool votes;
     private readonly SortedDictionary<MemberId, Said> heard = [];
+
+    // Standbys that must be heard without data before this member proposes (N6).
+    private readonly SortedSet<MemberId> awaited;
     private bool isAllowed;
 
     /// <param name="identity">Who decides.</param>
     /// <param name="list">The members as listed; pins no incarnation.</param>
     /// <param name="held">The proposal on disk, or null.</param>
-    public InitialAgreement(MemberIdentity identity, Configuration list, Configuration? held)
+    /// <param name="awaitsStandbys">It proposes only when each listed standby was heard without data.</param>
+    public InitialAgreement(MemberIdentity identity, Configuration list, Configuration? held, bool awaitsStandbys)
     {
         this.identity = identity;
         this.list = list;
         listHash = InitialConfiguration.ListHash(list);
         others = [.. list.Voters.Where(id => id != identity.Id)];
         votes = list.Find(identity.Id)?.Role == MemberRole.Voter;
+        awaited =
+        [
+            .. list.Members.Where(m => awaitsStandbys && held is null && m.Role != MemberRole.Voter).Select(m => m.Id),
+        ];
         Held = held;
         HeldId = held is null ? 0 : IdOf(held);
     }
@@ -80,6 +88,10 @@ internal sealed class InitialAgreement
             if (missing.Length > 0)
             {
                 return $"waiting to hear {missing}: the cluster forms once every voter was heard";
+            }
+            if (awaited.Count > 0)
+            {
+                return $"waiting to hear {Names(awaited)}: the cluster forms once every standby was heard without data";
             }
             string silent = Held is null ? "" : Names(others.Where(id => !Confirms(id)));
             return silent.Length > 0
@@ -115,6 +127,10 @@ internal sealed class InitialAgreement
         {
             return;
         }
+        if (hello is { ClusterId: 0, Seeking: false } && awaited.Remove(hello.From))
+        {
+            Decide();
+        }
         if (!others.Contains(hello.From) || Contradicts(hello.From, hello.Incarnation))
         {
             return;
@@ -142,7 +158,7 @@ internal sealed class InitialAgreement
     private void Decide()
     {
         Wanted = null;
-        if (Decided is not null || !votes || !isAllowed)
+        if (Decided is not null || !votes || !isAllowed || awaited.Count > 0)
         {
             return;
         }

@@ -24,6 +24,9 @@ internal sealed record LocalMemberState(Member Self, IReadOnlyList<string> Clien
     /// </summary>
     public bool Listens { get; init; }
 
+    /// <inheritdoc cref="RaftNodeOptions.FormsWithStandbys"/>
+    public bool FormsWithStandbys { get; init; }
+
     /// <summary>
     /// The members as the options list them. A cluster forms with them; later they help to find members that have moved.
     /// </summary>

@@ -170,6 +170,7 @@ internal sealed class MemberPeers
         {
             Seeking = directory.Damage is not null || joinOnly,
             Listens = HasPort,
+            FormsWithStandbys = options.FormsWithStandbys,
             Listed = context.Options.InitialCluster,
             Proposal = directory.Proposal,
         };

@@ -32,6 +32,9 @@ public sealed class RaftNodeOptions
     /// </summary>
     public bool JoinOnly { get; set; }
 
+    /// <summary>A new cluster forms only when each listed standby was heard without data, too (N6).</summary>
+    internal bool FormsWithStandbys { get; set; }
+
     /// <summary>
     /// Peer URLs of some members (<c>http://host:port</c>). A name may have several addresses. With a seed this replica is
     /// an observer: it is in no configuration, has no port, and copies the state at each start. Default empty: a member.

@@ -12,6 +12,7 @@ internal static class ObserverSettings
             [
                 "initial-cluster",
                 "initial-cluster-state",
+                "form-with-standbys",
                 "listen-peer-urls",
                 "initial-advertise-peer-urls",
                 "advertise-client-urls",

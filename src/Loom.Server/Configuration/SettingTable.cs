@@ -190,6 +190,13 @@ internal static class SettingTable
         ),
         Setting.Of("initial-cluster-token", RaftOptionTable.ClusterToken),
         new("initial-cluster-state", Text, Works, "new", $"new, or existing: {RaftOptionTable.JoinOnly.Help}"),
+        new(
+            "form-with-standbys",
+            SettingKind.Boolean,
+            Works,
+            "false",
+            "a new cluster forms only when its standbys are heard without data too; for flags that stay the same for ever"
+        ),
         new("listen-peer-urls", Text, Works, "", RaftOptionTable.ListenPeerUrls.Help),
         new(
             "initial-advertise-peer-urls",

@@ -36,6 +36,7 @@ internal static class StoreSettings
             // A cluster that lists only this member is a cluster of one: it opens no peer port.
             InitialCluster = cluster,
             JoinOnly = sources.OneOf("initial-cluster-state", "new", "existing") == "existing",
+            FormsWithStandbys = sources.IsOn("form-with-standbys"),
             ClusterToken = sources.Text("initial-cluster-token"),
             HeartbeatInterval = heartbeat,
             ElectionTimeout = election,

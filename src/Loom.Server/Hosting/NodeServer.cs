@@ -131,6 +131,7 @@ internal sealed class NodeServer : IAsyncDisposable
         try
         {
             application.MapGrpcApi();
+            await StartProbes.ServeUntilAsync(opening, settings);
             store = await opening;
             application.MapHttpApi(
                 store,

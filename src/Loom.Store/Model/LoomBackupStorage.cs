@@ -3,7 +3,7 @@ using Loom.Store.Model;
 namespace Loom.Store;
 
 /// <summary>
-/// A place where backups lie. The package Loom.S3 has one for S3 and compatible servers: <c>LoomS3Storage</c>. For a
+/// A place where backups lie. The package Loom.S3 has one for S3-compatible servers: <c>LoomS3Storage</c>. For a
 /// folder, set <see cref="LoomOptions.BackupDirectory"/> instead. Applications cannot add other kinds.
 /// </summary>
 public abstract class LoomBackupStorage

@@ -46,6 +46,9 @@ public sealed class LoomOptions
     /// </summary>
     public bool JoinOnly { get; set; }
 
+    /// <inheritdoc cref="RaftNodeOptions.FormsWithStandbys"/>
+    internal bool FormsWithStandbys { get; set; }
+
     /// <summary>
     /// Peer URLs of some members (<c>http://host:port</c>). A name may have several addresses. With a seed this replica is
     /// an observer: it is in no configuration, has no port, and copies the state at each start. Default empty: a member.
@@ -319,6 +322,7 @@ public sealed class LoomOptions
             DataDirectory = DataDirectory,
             InitialCluster = InitialCluster,
             JoinOnly = JoinOnly,
+            FormsWithStandbys = FormsWithStandbys,
             Seeds = Seeds,
             ClusterToken = ClusterToken,
             ListenPeerUrls = ListenPeerUrls,

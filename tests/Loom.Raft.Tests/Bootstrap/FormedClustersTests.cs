@@ -98,6 +98,30 @@ public sealed class FormedClustersTests
     }
 
     [Test]
+    public void Voters_that_form_with_standbys_wait_for_one_that_is_down_or_damaged()
+    {
+        InitialMember[] list = [.. Old, Voter("spare", 4) with { Role = MemberRole.Standby }];
+        FormingMember[] members = Serving(list, origin: 0);
+        foreach (FormingMember voter in members[..3])
+        {
+            voter.FormsWithStandbys = true;
+            voter.Empty(voter.Incarnation + 100);
+        }
+        FormingMember.Meet(members[..3]);
+        Assert.That(members[..3].Select(m => m.Formation.Problem), Is.All.StartsWith("waiting to hear spare"));
+
+        members[3].Seeking = true;
+        members[3].Empty(500);
+        FormingMember.Meet(members);
+        Assert.That(members.Select(m => m.ClusterId), Is.All.Zero);
+
+        members[3].Seeking = false;
+        members[3].Empty(501);
+        FormingMember.Meet(members);
+        Assert.That(members.Select(m => m.ClusterId).Distinct().Single(), Is.Not.Zero);
+    }
+
+    [Test]
     public void Silent_voters_are_no_reason_to_recover()
     {
         FormingMember[] members = Serving(Old, origin: 0);

@@ -78,6 +78,8 @@ internal sealed class FormingMember
     /// <summary>Its next process decides nothing before the test ends its listening.</summary>
     public bool Listens { get; set; }
 
+    public bool FormsWithStandbys { get; set; }
+
     /// <summary>On disk: what it remembers of the others.</summary>
     public PeerMemory Memory { get; private set; } = new();
 
@@ -124,6 +126,7 @@ internal sealed class FormingMember
             {
                 Seeking = Seeking,
                 Listens = Listens,
+                FormsWithStandbys = FormsWithStandbys,
                 Listed = Listed,
                 Proposal = Formed is null ? Proposal : null,
                 Configurations = Configurations,

@@ -218,7 +218,7 @@ public sealed class S3BackupTests
         string directory = Path.Combine(root, "broken");
         Assert.That(
             await RunAsync(1, "restore", Url("save/a b%20.backup", relay.Endpoint), "--data-dir", directory),
-            Does.Contain("S3 could not read").And.Not.Contain("damaged")
+            Does.Contain("The storage could not read").And.Not.Contain("damaged")
         );
         Assert.That(Directory.Exists(directory), Is.False);
     }

@@ -39,6 +39,47 @@ internal sealed class S3Server : IDisposable
     /// <summary>Returns when the bucket takes objects.</summary>
     public async Task StartAsync()
     {
+        await LaunchAsync([], "127.0.0.1");
+        await UntilWorksAsync(() => Client.PutBucketAsync(Bucket));
+        await UntilWorksAsync(() => PutAsync("ready", "yes"));
+    }
+
+    /// <summary>Starts it in the network namespace of a process, where <see cref="Client"/> does not reach it. Returns its URL.</summary>
+    public async Task<string> StartBesideAsync(WatchedProcess network, string address)
+    {
+        string[] enter = ["nsenter", "-t", $"{network.Id}", "-n"];
+        await LaunchAsync(enter, address);
+        string url = $"http://{address}:{port}";
+        string[] put =
+        [
+            "curl",
+            "-s",
+            "--noproxy",
+            "*",
+            "-m",
+            "30",
+            "-X",
+            "PUT",
+            "-w",
+            " %{http_code}",
+            "--aws-sigv4",
+            "aws:amz:us-east-1:s3",
+            "-u",
+            $"{KeyId}:{Secret}",
+            "-H",
+            "x-amz-content-sha256: UNSIGNED-PAYLOAD",
+        ];
+        await Wait.UntilAsync(
+            () => Task.FromResult(Interop.Run(enter[0], [.. enter[1..], .. put, $"{url}/{Bucket}"], mayFail: true)),
+            response =>
+                response.EndsWith(" 200", StringComparison.Ordinal)
+                || response.EndsWith(" 409", StringComparison.Ordinal)
+        );
+        return url;
+    }
+
+    private async Task LaunchAsync(string[] before, string address)
+    {
         string users = Path.Combine(directory, "users.json");
         await File.WriteAllTextAsync(
             users,
@@ -54,28 +95,27 @@ internal sealed class S3Server : IDisposable
             "filer.port.grpc",
             "s3.port.grpc",
         ];
-        process.Start(
+        string[] command =
+        [
+            .. before,
             program,
-            [
-                "server",
-                "-s3",
-                "-ip=127.0.0.1",
-                "-ip.bind=127.0.0.1",
-                $"-dir={directory}",
-                $"-s3.config={users}",
-                $"-s3.port={port}",
-                "-s3.port.iceberg=0",
-                "-master.telemetry=false",
-                "-master.volumeSizeLimitMB=256",
-                "-volume.max=100",
-                "-volume.minFreeSpace=0",
-                $"-filer.localSocket={directory}/filer.sock",
-                $"-s3.localSocket={directory}/s3.sock",
-                .. ports.Select(name => $"-{name}={FreePorts.Take()}"),
-            ]
-        );
-        await UntilWorksAsync(() => Client.PutBucketAsync(Bucket));
-        await UntilWorksAsync(() => PutAsync("ready", "yes"));
+            "server",
+            "-s3",
+            $"-ip={address}",
+            $"-ip.bind={address}",
+            $"-dir={directory}",
+            $"-s3.config={users}",
+            $"-s3.port={port}",
+            "-s3.port.iceberg=0",
+            "-master.telemetry=false",
+            "-master.volumeSizeLimitMB=256",
+            "-volume.max=100",
+            "-volume.minFreeSpace=0",
+            $"-filer.localSocket={directory}/filer.sock",
+            $"-s3.localSocket={directory}/s3.sock",
+            .. ports.Select(name => $"-{name}={FreePorts.Take()}"),
+        ];
+        process.Start(command[0], command[1..]);
     }
 
     public Task PutAsync(string key, string text) =>

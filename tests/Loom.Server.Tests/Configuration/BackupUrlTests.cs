@@ -1,4 +1,7 @@
 using Loom.S3;
+using Loom.Server.Configuration;
+using Loom.Store.Backups;
+using Loom.Store.Options;
 using Loom.TestNodes;
 using Loom.TestSupport;
 
@@ -28,10 +31,14 @@ internal sealed class BackupUrlTests
     [TestCase("s3://")]
     public async Task A_wrong_URL_is_refused_and_not_shown(string url)
     {
+        foreach (string flag in (string[])["--backup-url", "--backup-dir"])
+        {
+            ConfigurationException refusal = Assert.Throws<ConfigurationException>(() => Read(flag, url))!;
+            Assert.That(refusal.Message + refusal.Fix, Does.Contain(flag).And.Not.Contain("SECRET"));
+        }
+
         string[][] commands =
         [
-            ["serve", "--backup-schedule", "1h", "--backup-url", url],
-            ["serve", "--backup-schedule", "1h", "--backup-dir", url],
             ["backup", "list", url],
             ["backup", "test", url],
             ["backup", "save", url],
@@ -48,14 +55,11 @@ internal sealed class BackupUrlTests
     }
 
     [Test]
-    public async Task A_member_takes_a_folder_or_a_URL_and_not_both()
-    {
-        CommandRun run = await CommandRun.OfAsync(
-            "serve",
-            "--backup-schedule=1h",
-            "--backup-url=s3://b",
-            "--backup-dir=b"
+    public void A_member_takes_a_folder_or_a_URL_and_not_both() =>
+        Assert.That(
+            BackupSettings.Errors(Read("--backup-schedule=1h", "--backup-url=s3://b", "--backup-dir=b").Store),
+            Has.One.Contains("are both set")
         );
-        Assert.That(run.Error, Does.Contain("are both set"));
-    }
+
+    private static ServeSettings Read(params string[] flags) => ServeSettings.From(SettingSourcesTests.Read(flags));
 }

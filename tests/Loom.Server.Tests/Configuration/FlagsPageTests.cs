@@ -32,6 +32,7 @@ internal sealed class FlagsPageTests
         "read-leases",
         "autopilot-removal-delay",
         "leave-on-stop",
+        "form-with-standbys",
         "observer",
         "seeds",
     ];

@@ -1,8 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using Google.Protobuf;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Health;
 using Loom.Server.Errors;
+using RangeRequest = Loom.AspNetCore.Etcd.Protos.RangeRequest;
 
 namespace Loom.Server.Cli.Members;
 
@@ -33,6 +35,9 @@ internal sealed class MemberChangeCommand
         command.AddOptions([.. own, dryRun, risk]);
     }
 
+    /// <summary>The changes follow from the members that there are. So a member that is behind must not list them.</summary>
+    public bool NeedsNewestMembers { get; init; }
+
     /// <param name="changes">What is asked for; the members that there are find names.</param>
     /// <param name="advice">What to do next, with the members as they are then; null: nothing.</param>
     /// <param name="awaited">The member whose catching up is waited for afterwards; null: none.</param>
@@ -42,6 +47,11 @@ internal sealed class MemberChangeCommand
         Func<ParseResult, string?>? awaited = null
     ) => common.SetAction(command, async (parsed, session) =>
         {
+            if (NeedsNewestMembers)
+            {
+                await session.Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true });
+            }
+
             ClusterStatusResponse before = await StatusCommand.FirstAsync(session);
             ChangeMembersRequest request = new()
             {
@@ -49,6 +59,13 @@ internal sealed class MemberChangeCommand
                 DryRun = parsed.GetValue(dryRun),
             };
             request.Changes.AddRange(changes(parsed, new KnownNames(before.Members)));
+            if (request.Changes.Count == 0)
+            {
+                MemberTable.Write(session.Data, before.Members);
+                session.Note("note: the cluster has these members already, and nothing was changed");
+                return ExitCode.Ok;
+            }
+
             ChangeMembersResponse after = await session.Client.WriteAsync(
                 (invoker, call) => new Cluster.ClusterClient(invoker).ChangeMembersAsync(request, call)
             );
@@ -107,6 +124,8 @@ internal sealed class MemberChangeCommand
 /// <summary>Finds members by what a person calls them: a name, or an id as it is shown.</summary>
 internal sealed class KnownNames(IReadOnlyList<ClusterMember> members)
 {
+    public IReadOnlyList<ClusterMember> All => members;
+
     /// <exception cref="CommandException">There is none, or there are two of that name.</exception>
     public ClusterMember Find(string text)
     {

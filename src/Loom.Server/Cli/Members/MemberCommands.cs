@@ -27,6 +27,7 @@ internal static class MemberCommands
             Each(common, "remove", "Take members out, all in one step; each learns of it and stops"),
             Replace(common),
             Update(common),
+            MemberSync.Create(common),
             MemberWait.Create(common),
             LeadershipCommand.Create(common),
             Upkeep.HashCommand.Create(common),

@@ -1,0 +1,124 @@
+{{/* The alert rules find a cluster by "loom" in the name of its Service. */}}
+{{- define "loom.name" -}}
+{{ .Release.Name }}{{ if not (contains "loom" .Release.Name) }}-loom{{ end }}
+{{- end }}
+
+{{- define "loom.selector" -}}
+app.kubernetes.io/name: loom
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "loom.labels" -}}
+{{ include "loom.selector" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{- define "loom.image" -}}
+{{ required "Set image.repository to where you have pushed Loom's image." .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- end }}
+
+{{/* A pod's name in DNS is its own name, a dot, and this. */}}
+{{- define "loom.domain" -}}
+{{ include "loom.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "loom.peerScheme" }}http{{ if .Values.tls.peerSecret }}s{{ end }}{{ end }}
+
+{{- define "loom.clientScheme" }}http{{ if .Values.tls.serverSecret }}s{{ end }}{{ end }}
+
+{{- define "loom.endpoint" -}}
+{{ include "loom.clientScheme" . }}://{{ include "loom.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:2379
+{{- end }}
+
+{{- define "loom.token" }}{{ .Release.Namespace }}.{{ include "loom.name" . }}{{ end }}
+
+{{/* All members, as --initial-cluster takes them. */}}
+{{- define "loom.members" -}}
+{{- $entries := list }}
+{{- range $zone := .Values.zones }}
+{{- range $i := until (int $.Values.membersPerZone) }}
+{{- $pod := printf "%s-%s-%d" (include "loom.name" $) $zone $i }}
+{{- $role := ternary "" "/standby" (eq $i 0) }}
+{{- $entries = append $entries (printf "%s@%s%s=%s://%s.%s:2380" $pod $zone $role (include "loom.peerScheme" $) $pod (include "loom.domain" $)) }}
+{{- end }}
+{{- end }}
+{{- join "," $entries }}
+{{- end }}
+
+{{/* What all pods share. They fit the Pod Security Standard "restricted". */}}
+{{- define "loom.pod" -}}
+serviceAccountName: {{ include "loom.name" . }}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 1654
+  runAsGroup: 1654
+  fsGroup: 1654
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+imagePullSecrets: {{ toJson .Values.image.pullSecrets }}
+nodeSelector: {{ toJson .Values.nodeSelector }}
+tolerations: {{ toJson .Values.tolerations }}
+priorityClassName: {{ quote .Values.priorityClassName }}
+{{- end }}
+
+{{- define "loom.container" -}}
+image: {{ include "loom.image" . | quote }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}
+
+{{/* Takes (list ROOT ZONE). */}}
+{{- define "loom.inZone" -}}
+{{- if (first .).Values.zoneLabel -}}
+nodeAffinity:
+  requiredDuringSchedulingIgnoredDuringExecution:
+    nodeSelectorTerms:
+      - matchExpressions:
+          - {key: {{ quote (first .).Values.zoneLabel }}, operator: In, values: [{{ last . | quote }}]}
+{{- end }}
+{{- end }}
+
+{{- define "loom.claim" -}}
+accessModes: [ReadWriteOnce]
+resources: {requests: {storage: {{ quote .Values.volume.size }}}}
+{{- with .Values.volume.storageClass }}
+storageClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* These two take a dict from the name of a folder in /run/loom to its Secret, which may be empty. */}}
+{{- define "loom.secretVolumes" -}}
+{{- range $folder, $secret := . }}
+{{- if $secret }}
+- {name: {{ $folder }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288}}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "loom.secretMounts" -}}
+{{- range $folder, $secret := . }}
+{{- if $secret }}
+- {name: {{ $folder }}, mountPath: /run/loom/{{ $folder }}, readOnly: true}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The variables with which a command of loom calls a member over TLS. */}}
+{{- define "loom.clientTls" -}}
+{{- if .Values.tls.serverSecret }}
+- {name: LOOM_CACERT, value: /run/loom/server/ca.crt}
+{{- end }}
+{{- if .Values.tls.clientSecret }}
+- {name: LOOM_CERT, value: /run/loom/client/tls.crt}
+- {name: LOOM_KEY, value: /run/loom/client/tls.key}
+{{- end }}
+{{- end }}
+
+{{- define "loom.backupCredentials" -}}
+envFrom: [{{ with .Values.backups.credentialsSecret }}{secretRef: {name: {{ quote . }}}}{{ end }}]
+{{- end }}
