@@ -19,12 +19,12 @@ internal sealed class BackupUrlTests
     public void A_prefix_ends_with_a_slash(string url, string location) =>
         Assert.That(new LoomS3Storage(url).Location, Is.EqualTo(location));
 
-    [TestCase("s3://id:SECRET@b/p")]
-    [TestCase("s3://id:SEC/SECRET@b/p")]
-    [TestCase("s3://b/p?secret-key=SECRET")]
-    [TestCase("s3://b/p?endpoint=https://id:SECRET@h")]
-    [TestCase("s3://b/p?endpoint=https://id:SECRET%40h")]
-    [TestCase("s3://b/p?endpoint=https://h?key=SECRET")]
+    [TestCase("s3://id:hunter2@b/p")]
+    [TestCase("s3://id:SEC/hunter2@b/p")]
+    [TestCase("s3://b/p?secret-key=hunter2")]
+    [TestCase("s3://b/p?endpoint=https://id:hunter2@h")]
+    [TestCase("s3://b/p?endpoint=https://id:hunter2%40h")]
+    [TestCase("s3://b/p?endpoint=https://h?key=hunter2")]
     [TestCase("s3://b/p?timeout=0s")]
     [TestCase("s3://b/../p")]
     [TestCase("s3://b//p")]
@@ -34,7 +34,7 @@ internal sealed class BackupUrlTests
         foreach (string flag in (string[])["--backup-url", "--backup-dir"])
         {
             ConfigurationException refusal = Assert.Throws<ConfigurationException>(() => Read(flag, url))!;
-            Assert.That(refusal.Message + refusal.Fix, Does.Contain(flag).And.Not.Contain("SECRET"));
+            Assert.That(refusal.Message + refusal.Fix, Does.Contain(flag).And.Not.Contain("hunter2"));
         }
 
         string[][] commands =
@@ -50,7 +50,7 @@ internal sealed class BackupUrlTests
             CommandRun run = await CommandRun.OfAsync(command);
             Assert.That(run.Code, Is.EqualTo(2), run.Error);
             Assert.That(run.Error, Does.Contain("URL").Or.Contain("--backup-url"));
-            Assert.That(run.Output + run.Error, Does.Not.Contain("SECRET"));
+            Assert.That(run.Output + run.Error, Does.Not.Contain("hunter2"));
         }
     }
 
