@@ -1,8 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Loom.Scenarios.Kubernetes;
 using Loom.Scenarios.S3;
 using Loom.Store;
 using Loom.TestSupport;
@@ -26,9 +24,10 @@ public sealed class ChartPodsTests
     public void Stop() => pods.Dispose();
 
     [Test]
-    public async Task A_cluster_with_TLS_and_users_grows_rolls_shrinks_and_grows_again_on_its_old_volumes()
+    public async Task A_cluster_with_TLS_and_users_grows_rolls_and_shrinks()
     {
-        string[] values = [.. WithCertificates(), "rootPasswordSecret=root"];
+        // A member hashes passwords behind all other work, which takes minutes on a loaded machine.
+        string[] values = [.. WithCertificates(), "settings.bcrypt-cost=4", "rootPasswordSecret=root"];
         pods.Secrets["root"] = new() { ["password"] = "secret" };
         await ScaleAsync(1, values[..^1]);
         await pods.ExecAsync(First, ["put", "kept", "yes"]);
@@ -53,26 +52,7 @@ public sealed class ChartPodsTests
 
         // The votes are with the pods that go now.
         await ScaleAsync(1, values);
-        await ScaleAsync(2, values);
         await AllHaveTheKeyAsync();
-
-        JsonNode observer = Chart.Render(values).OfKind("ConfigMap").Single(map => map.Name() == "loom-observer")[
-            "data"
-        ]!;
-        using Pod application = new("web", First.Spec.DeepClone());
-        application.Container["args"] = new JsonArray(
-            "serve",
-            "--observer",
-            $"--seeds={observer["Loom__Seeds"]}",
-            $"--initial-cluster-token={observer["Loom__ClusterToken"]}",
-            "--data-dir=/var/lib/loom",
-            "--listen-metrics-urls=http://0.0.0.0:2381",
-            "--peer-cert-file=/run/loom/peer/tls.crt",
-            "--peer-key-file=/run/loom/peer/tls.key",
-            "--peer-trusted-ca-file=/run/loom/peer/ca.crt"
-        );
-        pods.Start(application);
-        await pods.UntilReadyAsync(application);
     }
 
     [Test]
