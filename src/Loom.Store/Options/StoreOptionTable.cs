@@ -125,7 +125,11 @@ internal static class StoreOptionTable
         new(nameof(BackupDirectory), "", "folder of the scheduled backups; members may share it");
 
     public static OptionEntry BackupStorage { get; } =
-        new(nameof(BackupStorage), "null", "another place for the scheduled backups, such as a LoomS3Storage; only code can set it");
+        new(
+            nameof(BackupStorage),
+            "null",
+            "another place for the scheduled backups, such as a LoomS3Storage; only code can set it"
+        );
 
     public static TextOption BackupKeyFile { get; } =
         new(nameof(BackupKeyFile), "", "key file that encrypts the scheduled backups; loom backup key makes one");
