@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
-using Loom.Server.Configuration;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Members;
