@@ -65,7 +65,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
             {
                 ["member"] = one.Name,
                 ["schedule"] = schedule,
-                ["place"] = Setting("BackupStorage") is { Length: > 0 } storage
+                ["place"] = Setting(nameof(LoomOptions.BackupStorage)) is { Length: > 0 } storage
                     ? storage
                     : Setting(nameof(LoomOptions.BackupDirectory)),
                 ["encrypted"] = Setting(nameof(LoomOptions.BackupKeyFile)).Length > 0,

@@ -15,6 +15,8 @@ internal sealed class BackupSettingsTests : BackupFolderTest
     [TestCase("30 2 * * *", "01 02:30", "02 02:30", true)]
     [TestCase("30 2 * * *", "01 02:30", "05 14:00", true)]
     [TestCase("@daily", "05 14:00", "05 23:59", false)]
+    [TestCase("1d", "01 01:00", "02 00:59", false)]
+    [TestCase("1d", "01 01:00", "02 01:00", true)]
     public void A_backup_is_due_at_its_time_or_when_one_was_missed(
         string schedule,
         string? last,
@@ -34,7 +36,7 @@ internal sealed class BackupSettingsTests : BackupFolderTest
 
     [Test]
     public void A_schedule_that_cannot_work_is_refused(
-        [Values("0", "5", "10ms", "9000h", "1d", " ", "0 0 30 2 *")] string text
+        [Values("0", "5", "10ms", "9000h", "1w", " ", "0 0 30 2 *")] string text
     ) => Assert.That(BackupSettings.Errors(Options(text)).Single(), Does.Contain($"(--backup-schedule) is '{text}'"));
 
     [Test]

@@ -88,7 +88,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
         {
             throw CommandException.Failure(
                 $"{name} is of Loom, not of etcd. Nothing was changed",
-                "loom backup save and loom restore copy a cluster of Loom"
+                "loom backup save and loom backup restore copy a cluster of Loom"
             );
         }
     }
