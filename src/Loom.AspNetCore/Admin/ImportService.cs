@@ -27,6 +27,7 @@ internal sealed class ImportService(Callers callers, EtcdLimits limits) : Import
             Leases = state.Leases,
             MaxStepBytes = Math.Min(store.Import().MaxStepBytes, limits.MaxEncodedBytes),
             QuotaBytes = store.Status.QuotaBytes,
+            ClusterId = store.Status.Raft.ClusterId,
         };
     }
 

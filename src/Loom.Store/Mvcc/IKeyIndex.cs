@@ -107,14 +107,15 @@ internal interface IKeyIndex
     /// whatever was trimmed so far: every version above the compacted revision and per key the newest at or below it,
     /// unless that one is a tombstone strictly below. Begins behind version <paramref name="after"/> of the key
     /// <paramref name="start"/>. The caller keeps compaction from trimming beyond <paramref name="compacted"/>; a
-    /// visitor must not wait or read from a disk.
+    /// visitor must not wait or read from a disk. An import may go on in the revision: <paramref name="lastSub"/> ends it.
     /// </summary>
     void VisitVersions<TVisitor>(
         ReadOnlySpan<byte> start,
         RecordKey after,
         long compacted,
         long revision,
-        ref TVisitor visitor
+        ref TVisitor visitor,
+        int lastSub = int.MaxValue
     )
         where TVisitor : struct, IVersionVisitor;
 

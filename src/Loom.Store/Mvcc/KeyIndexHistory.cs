@@ -8,14 +8,21 @@ internal sealed partial class KeyIndex
         RecordKey after,
         long compacted,
         long revision,
-        ref TVisitor visitor
+        ref TVisitor visitor,
+        int lastSub = int.MaxValue
     )
         where TVisitor : struct, IVersionVisitor
     {
         ref long place = ref readers.Enter(Volatile.Read(ref root).Generation);
         try
         {
-            VisitVersions(Volatile.Read(ref root).Top, start, after, new(compacted, revision), ref visitor);
+            VisitVersions(
+                Volatile.Read(ref root).Top,
+                start,
+                after,
+                new(compacted, new(revision, lastSub)),
+                ref visitor
+            );
         }
         finally
         {
@@ -103,8 +110,8 @@ internal sealed partial class KeyIndex
     {
         ReadOnlySpan<byte> key = keys.Get(entry.Key);
         KeyHistory older = histories.Get(entry.Older, entry.OlderCount);
-        bool headIsBase = entry.Head.Main <= bounds.Compacted;
-        int first = headIsBase ? older.Length : Math.Max(0, older.NewestAtOrBelow(bounds.Compacted));
+        bool headIsBase = entry.Head.At.CompareTo(bounds.Base) <= 0;
+        int first = headIsBase ? older.Length : Math.Max(0, older.FirstAbove(bounds.Base) - 1);
         if (first < older.Length && IsDeadBase(older[first], bounds.Compacted))
         {
             first++;
@@ -112,7 +119,7 @@ internal sealed partial class KeyIndex
 
         for (
             int i = Math.Max(first, older.FirstAbove(after));
-            i < older.Length && older[i].Main <= bounds.Revision;
+            i < older.Length && older[i].At.CompareTo(bounds.Last) <= 0;
             i++
         )
         {
@@ -123,7 +130,7 @@ internal sealed partial class KeyIndex
         }
 
         bool headCounts =
-            entry.Head.Main <= bounds.Revision
+            entry.Head.At.CompareTo(bounds.Last) <= 0
             && entry.Head.At.CompareTo(after) > 0
             && !IsDeadBase(entry.Head, bounds.Compacted);
         return !headCounts || visitor.Visit(key, entry.Head.At);
@@ -132,5 +139,9 @@ internal sealed partial class KeyIndex
     // Callers make sure that it is the newest at or below, where it is at or below at all.
     private static bool IsDeadBase(KeyChange change, long compacted) => change.IsDeleted && change.Main < compacted;
 
-    private readonly record struct StateBounds(long Compacted, long Revision);
+    private readonly record struct StateBounds(long Compacted, RecordKey Last)
+    {
+        /// <summary>Of the versions up to here, only each key's newest counts.</summary>
+        public RecordKey Base => Compacted == Last.Main ? Last : new(Compacted, int.MaxValue);
+    }
 }

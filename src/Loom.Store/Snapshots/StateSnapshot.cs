@@ -81,7 +81,8 @@ internal sealed class StateSnapshot(
                 cursor.At,
                 header.State.CompactRevision,
                 header.State.Revision,
-                ref collector
+                ref collector,
+                header.State.Import?.NextSub - 1 ?? int.MaxValue
             );
             Span<RecordKey> keys = CollectionsMarshal.AsSpan(page);
             generation.Records.ReadMany(keys, found.AsSpan(0, keys.Length));

@@ -108,7 +108,22 @@ public sealed class LiveImportTests
         await cluster.AssertEqualAsync(etcd, compacted);
     }
 
-    /// <summary>Its key of a dead holder must not live for ever, and no lease may end before the switch.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task An_import_into_another_cluster_does_not_lift_the_fence_of_a_switch()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster first = await Clusters.OneAsync([]),
+            second = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("k");
+        Assert.That((await first.ImportAsync("--from", etcd.Endpoint, "--switch")).Code, Is.Zero);
+
+        CommandRun run = await second.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Error, Does.Contain("switched to another cluster"));
+        await Assert.CatchAsync<RpcException>(() => etcd.Channel.PutAsync("k"));
+    }
+
+    /// <summary>The key of a dead holder must not live for ever.</summary>
     [Test]
     [Category(Tier.Full)]
     public async Task Users_of_a_running_etcd_keep_their_passwords_and_leases_end_after_the_switch()

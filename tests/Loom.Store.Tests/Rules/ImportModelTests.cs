@@ -42,13 +42,19 @@ internal sealed class ImportModelTests
 
         foreach (ImportStep step in StepsOf(source, recordsPerStep))
         {
+            using IStateSnapshot earlier = Capture(steady);
             Command[] attempts = step is ImportFinish ? [step] : [step, step];
             ApplyResult[] here = ModelTests.Apply(steady, attempts, 0, wantsResult: false);
             ApplyResult[] there = ModelTests.Apply(restarted, attempts, 0, wantsResult: false);
             Assert.That(here.Select(result => result.Outcome.Code), Is.All.Zero);
             Assert.That(there.Select(result => result.Hash), Is.EqualTo(here.Select(result => result.Hash)));
             Assert.That(restarted.Content, Is.EqualTo(steady.Content));
-            Reload(restarted);
+            using IStateSnapshot own = Capture(restarted);
+            Install(own, restarted);
+
+            // A capture is read while later steps go on in its revision.
+            using LoomStateMachine late = Open();
+            Install(earlier, late);
         }
 
         foreach (LoomStateMachine target in (LoomStateMachine[])[steady, restarted])
@@ -88,7 +94,7 @@ internal sealed class ImportModelTests
 
     private static IEnumerable<ImportedRecord> RecordsOf(LoomStateMachine source)
     {
-        using IStateSnapshot snapshot = source.CaptureSnapshot(new StatePosition(1, 1, default));
+        using IStateSnapshot snapshot = Capture(source);
         foreach (
             StateRecord record in snapshot.Read(default, 1 << 20) is { } all ? StateChunkCodec.Decode(all, default) : []
         )
@@ -116,10 +122,12 @@ internal sealed class ImportModelTests
                     .ToArray()
         );
 
+    private static IStateSnapshot Capture(LoomStateMachine machine) =>
+        machine.CaptureSnapshot(new StatePosition(1, 1, default));
+
     /// <summary>The installation checks the sums against the records.</summary>
-    private static void Reload(LoomStateMachine machine)
+    private static void Install(IStateSnapshot snapshot, LoomStateMachine machine)
     {
-        using IStateSnapshot snapshot = machine.CaptureSnapshot(new StatePosition(1, 1, default));
         using IStateInstallation installation = machine.BeginInstall(snapshot.At, snapshot.Header);
         if (snapshot.Read(default, 1 << 20) is { } all)
         {

@@ -5,27 +5,33 @@ namespace Loom.Server.Cli.Importing;
 
 /// <summary>
 /// Stops all writes of etcd, with its alarm CORRUPT. NOSPACE would let deletes and the ends of leases pass.
-/// Each run raises the alarm under an id of its own, so no run lifts the fence of a later one.
+/// The alarm's id names the cluster and the run. So no run lifts the fence of a later one, or of another cluster.
 /// </summary>
-internal sealed class EtcdFence(RetryingClient client, long run)
+internal sealed class EtcdFence(RetryingClient client, ulong cluster, long run)
 {
-    // "Loom": no member has such an id, and an operator can see whose alarm it is.
-    private const ulong Mark = 0x4C6F6F6D;
+    private const int RunBits = 24;
 
-    private readonly ulong own = (Mark << 32) | (uint)run;
+    private readonly ulong own = (cluster << RunBits) | ((ulong)run & ((1 << RunBits) - 1));
 
-    /// <summary>The fences of earlier runs. They may be lifted once this run has taken over.</summary>
-    /// <exception cref="CommandException">etcd itself has found a member to be corrupt.</exception>
+    /// <summary>The fences of this cluster's runs. Those of earlier runs may be lifted once this run has taken over.</summary>
+    /// <exception cref="CommandException">etcd has any other alarm.</exception>
     public async Task<ulong[]> FindAsync()
     {
         AlarmResponse all = await client.RunAsync(one => AlarmAsync(one, AlarmRequest.Types.AlarmAction.Get, 0));
-        ulong[] corrupt = [.. all.Alarms.Where(one => one.Alarm == AlarmType.Corrupt).Select(one => one.MemberID)];
-        return corrupt.All(id => id >> 32 == Mark)
-            ? corrupt
-            : throw CommandException.Failure(
-                "etcd has the alarm CORRUPT, so its members may differ. Nothing was changed",
-                "repair etcd first, or import a snapshot of a member that you trust"
-            );
+        return all.Alarms.FirstOrDefault(one => one.MemberID >> RunBits != own >> RunBits) switch
+        {
+            null => [.. all.Alarms.Select(one => one.MemberID)],
+            { Alarm: AlarmType.Corrupt } => throw CommandException.Failure(
+                "etcd has the alarm CORRUPT: it was switched to another cluster of Loom, or its members differ. Nothing was switched",
+                "if that cluster serves, use it; otherwise repair etcd and disarm the alarm, or import a snapshot file"
+            ),
+
+            // In etcd 3.4 and 3.5, the end of this alarm would end the fence too.
+            _ => throw CommandException.Failure(
+                "etcd has the alarm NOSPACE. Nothing was switched",
+                "compact etcd or raise its quota, and disarm the alarm; or import a snapshot file"
+            ),
+        };
     }
 
     public Task RaiseAsync() => client.RunAsync(one => AlarmAsync(one, AlarmRequest.Types.AlarmAction.Activate, own));

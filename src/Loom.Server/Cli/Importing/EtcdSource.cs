@@ -92,15 +92,15 @@ internal sealed class EtcdSource(RetryingClient client, CommandSession session)
         return leases;
     }
 
-    /// <summary>Counts the changes of users and roles. Null: etcd 3.4 does not tell it.</summary>
-    public async Task<long?> AuthRevisionAsync()
+    /// <summary>The revision counts changes of users and roles, but not the enabling. Null: etcd 3.4 does not tell it.</summary>
+    public async Task<(long Revision, bool IsEnabled)?> AuthAsync()
     {
         try
         {
             AuthStatusResponse status = await client.CallAsync(
                 (invoker, call) => new Auth.AuthClient(invoker).AuthStatusAsync(new(), call)
             );
-            return Math.Max(1, (long)status.AuthRevision);
+            return (Math.Max(1, (long)status.AuthRevision), status.Enabled);
         }
         catch (CommandException exception) when (exception.IsUnimplemented)
         {

@@ -105,7 +105,8 @@ internal static class ImportCommand
             session.CancellationToken
         );
         using RetryingClient client = new(etcd, session);
-        LiveImport import = new(new EtcdSource(client, session), target, session);
+        EtcdFence fence = new(client, (await target.StatusAsync()).ClusterId, target.Run);
+        LiveImport import = new(new EtcdSource(client, session), fence, target, session);
         return await (switches ? import.SwitchAsync() : import.FollowAsync());
     }
 

@@ -5,13 +5,11 @@ using Loom.Store;
 namespace Loom.Server.Cli.Importing;
 
 /// <summary>An import from a running etcd: a snapshot, the changes since, and at last the switch (I3).</summary>
-internal sealed class LiveImport(EtcdSource source, ImportTarget target, CommandSession session)
+internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarget target, CommandSession session)
 {
     private const int MaxSnapshots = 3;
     private const int MaxRounds = 10;
     private static readonly TimeSpan ShortRound = TimeSpan.FromMilliseconds(200);
-
-    private readonly EtcdFence fence = new(source.Client, target.Run);
 
     /// <summary>Ends only with an exception.</summary>
     public async Task<ImportOutput> FollowAsync()
@@ -114,6 +112,9 @@ internal sealed class LiveImport(EtcdSource source, ImportTarget target, Command
         try
         {
             await fence.RaiseAsync();
+
+            // A switch to another cluster may have raised its alarm at the same time.
+            await fence.FindAsync();
             if (!await follower.CatchUpAsync() || !await HasSameUsersAsync(snapshot))
             {
                 throw CommandException.Failure(
@@ -172,7 +173,7 @@ internal sealed class LiveImport(EtcdSource source, ImportTarget target, Command
     }
 
     private async Task<bool> HasSameUsersAsync(EtcdSnapshot snapshot) =>
-        await source.AuthRevisionAsync() is not { } now || now == snapshot.Users.Revision;
+        await source.AuthAsync() is not { } now || now == (snapshot.Users.Revision, snapshot.Users.IsEnabled);
 
     private async Task ReopenEtcdAsync()
     {
