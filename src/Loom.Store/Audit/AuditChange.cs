@@ -18,7 +18,7 @@ internal readonly record struct AuditChange(
     (string Name, string Text)[] Details
 )
 {
-    /// <summary>Null: the command changed nothing, only keeps leases or tokens alive, or is in the middle of an import.</summary>
+    /// <summary>Null: the command changed nothing, or it only keeps leases or tokens alive.</summary>
     public static AuditChange? Of(Command command, WriteBatch batch)
     {
         if (command is AuditNoteCommand note)
@@ -37,7 +37,7 @@ internal readonly record struct AuditChange(
             || batch.Tokens.Count > 0
             || batch.SetsImport
             || batch is not { CompactTo: null, Alarms: null, Auth: null };
-        if (!changes || command is LeaseRenewCommand or TokenUseCommand or ImportRecords or ImportLeases)
+        if (!changes || command is LeaseRenewCommand or TokenUseCommand)
         {
             return null;
         }
@@ -115,6 +115,8 @@ internal readonly record struct AuditChange(
                 "import-begin",
                 [("source", begin.Source.ToString("x", CultureInfo.InvariantCulture))]
             ),
+            ImportRecords => ("import", []),
+            ImportLeases leases => ("import", [("leases", Number(leases.Leases.Count))]),
             ImportFinish => ("import-finish", []),
             UserAddCommand add => ("user-add", [("user", add.Name)]),
             UserDeleteCommand delete => ("user-delete", [("user", delete.Name)]),

@@ -48,7 +48,8 @@ internal sealed class AuditFeed(AuditFiles files, ILogger log)
     {
         if (command is not null && AuditChange.Of(command, batch) is { } change)
         {
-            Add(entry.Index, entry.ClusterTime, batch.Revision, change, batch.Span);
+            // The keys of an import were changed in etcd, at other revisions than the entry's.
+            Add(entry.Index, entry.ClusterTime, batch.Revision, change, batch.SetsImport ? [] : batch.Span);
         }
     }
 

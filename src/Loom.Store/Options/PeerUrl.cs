@@ -9,7 +9,7 @@ internal static class PeerUrl
         if (text.StartsWith("unix", StringComparison.OrdinalIgnoreCase))
         {
             throw new ConfigurationException(
-                $"{setting} has {text}, and only clients can use Unix sockets (--listen-client-urls)",
+                $"{setting} has {text}, and only the client port of a node can be a Unix socket",
                 "write http://host:port"
             );
         }

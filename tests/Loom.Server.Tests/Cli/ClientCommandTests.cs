@@ -254,7 +254,7 @@ internal sealed class ClientCommandTests
     )]
     [TestCase(
         "member",
-        "error: 'member' needs a command\nhint: write one of: list, add, promote, demote, remove, replace, update, wait, transfer-leadership, hash\n"
+        "error: 'member' needs a command\nhint: write one of: list, add, promote, demote, remove, replace, update, sync, wait, transfer-leadership, hash\n"
     )]
     [TestCase("get a b c", "error: 'c' is one argument too many\nhint: loom get --help shows the usage\n")]
     [TestCase(

@@ -86,15 +86,16 @@ internal sealed class Signals : IDisposable
         bool childHasIt = number is Interrupt or Quit && ProcessTable.IsInForeground();
         lock (gate)
         {
-            if (!childHasIt)
-            {
-                child?.Signal(number);
-            }
-
+            // First, or a child that ends at once would seem to have finished, and its children would stay.
             if (number is not (LinuxUser1 or LinuxUser2) && received == 0 && registrations.Count > 0)
             {
                 received = number;
                 _ = stop.CancelAsync();
+            }
+
+            if (!childHasIt)
+            {
+                child?.Signal(number);
             }
         }
     }
