@@ -123,6 +123,30 @@ public sealed class LiveImportTests
         await Assert.CatchAsync<RpcException>(() => etcd.Channel.PutAsync("k"));
     }
 
+    /// <summary>Method: the alarm is raised as a switch of this cluster leaves it when it is killed.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_next_run_lifts_the_fence_of_a_switch_that_was_killed()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("k");
+        ulong id = (await cluster.Members[0].Channel.AllAsync()).Header.ClusterId;
+        await new Maintenance.MaintenanceClient(etcd.Channel).AlarmAsync(
+            new AlarmRequest
+            {
+                Action = AlarmRequest.Types.AlarmAction.Activate,
+                Alarm = AlarmType.Corrupt,
+                MemberID = (id << 24) | 1,
+            }
+        );
+        await Assert.CatchAsync<RpcException>(() => etcd.Channel.PutAsync("k"));
+
+        using WatchedProcess follower = await cluster.FollowAsync(etcd.Endpoint);
+        Assert.That(await etcd.Channel.PutAsync("k"), Is.EqualTo(3));
+        await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.PutAsync("k"));
+    }
+
     /// <summary>The key of a dead holder must not live for ever.</summary>
     [Test]
     [Category(Tier.Full)]

@@ -112,7 +112,7 @@ internal sealed class CertsCommandTests
                     "add-member a=other",
                     "add-client a",
                     "add-client ca.key",
-                    "renew a nobody",
+                    "renew a missing",
                     "renew a ann=host",
                 ]
         )
