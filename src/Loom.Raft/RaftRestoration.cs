@@ -39,6 +39,9 @@ internal sealed class RaftRestoration(
     /// <summary>Whether there is nothing at this place that a restore would have to overwrite.</summary>
     public static bool IsFree(string path) => Occupant(path) is null;
 
+    /// <summary>Whether this place holds only what a restore has left that did not finish.</summary>
+    public static bool IsUnfinished(string path) => IsUnused(path.TrimEnd('/'), []);
+
     /// <summary>
     /// Removes what a restore has left in a directory in which no member was ever started: a part of a state, or the
     /// whole state of the backup with this hash. Anything else stays.

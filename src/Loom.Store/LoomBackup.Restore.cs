@@ -23,7 +23,7 @@ public static partial class LoomBackup
     /// <param name="path">The backup; it is verified whole first. If it is encrypted, then
     /// <see cref="LoomOptions.BackupKeyFile"/> must name its key file. With a key file it must be encrypted.</param>
     /// <param name="options">As the member will be opened with. <see cref="LoomOptions.DataDirectory"/> must not hold
-    /// anything.</param>
+    /// anything, except what an unfinished restore has left.</param>
     /// <param name="revisionBump">
     /// By how much the revision is raised; the history before it counts as compacted. Clients of the old cluster may
     /// have seen revisions above the backup's: they must not meet the same numbers with other content.
@@ -82,7 +82,7 @@ public static partial class LoomBackup
         try
         {
             Configuration list = RaftRestoration.Check(copy.ToRaft());
-            if (!RaftRestoration.IsFree(copy.DataDirectory))
+            if (!RaftRestoration.IsFree(copy.DataDirectory) && !RaftRestoration.IsUnfinished(copy.DataDirectory))
             {
                 throw NodeErrors.TargetExists(copy.DataDirectory);
             }
@@ -94,6 +94,7 @@ public static partial class LoomBackup
             StateHeader header = Raise(backup, revisionBump);
             if (!dryRun)
             {
+                RaftRestoration.RemoveUnused(copy.DataDirectory, []);
                 Make(
                     source,
                     keys,

@@ -55,6 +55,8 @@ backups:
 
 # For a new release only: s3://BUCKET/PREFIX/NAME. Jobs then fill the volumes from this backup, and no member runs.
 restoreFrom: ""
+# If a cluster restored from the same backup has served, give a larger number: 2000000000, then 3000000000.
+restoreBumpRevision: 1000000000
 
 serviceAccount:
   # For example a role for S3: {eks.amazonaws.com/role-arn: ...}
@@ -70,3 +72,5 @@ tolerations: []
 podAnnotations: {}
 priorityClassName: ""
 clusterDomain: cluster.local
+# "[::]" where pods have only IPv6.
+listenAddress: 0.0.0.0

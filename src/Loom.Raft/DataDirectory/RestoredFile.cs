@@ -144,7 +144,7 @@ internal sealed record RestoredFile(
 
     private static RaftException Incomplete(string directory) =>
         RaftException.CannotOpen(
-            $"The restore into {directory} did not finish, so what is there is not the state of the backup. Remove what is in the directory, and restore it again."
+            $"The restore into {directory} did not finish, so what is there is not the state of the backup. Nothing needs to be removed: restore it again."
         );
 
     private static CorruptionException Damage(string path, long offset, string what) =>

@@ -78,7 +78,15 @@ public sealed class ChartObjectsTests
     {
         using ProcessCluster store = await Clusters.OneAsync([]);
         using KubeApiServer server = await KubeApiServer.StartAsync([store.Members[0].ClientUrl]);
-        server.StartControllers("statefulset", "job", "deployment", "replicaset", "serviceaccount", "disruption");
+        server.StartControllers(
+            "garbagecollector",
+            "statefulset",
+            "job",
+            "deployment",
+            "replicaset",
+            "serviceaccount",
+            "disruption"
+        );
         server.Kubectl(
             ["apply", "-f", "-"],
             """
@@ -89,25 +97,51 @@ public sealed class ChartObjectsTests
             """
         );
         await server.UntilAsync("/apis/monitoring.coreos.com/v1/servicemonitors", response => response.IsSuccess);
-        void Upgrade(params string[] values) =>
-            Chart.Helm([
-                "upgrade",
-                "--install",
-                "loom",
-                Chart.Folder,
-                "-n",
-                "loom",
-                "--kubeconfig",
-                server.Setup.Kubeconfig,
-                .. Chart.Set([.. Everything, .. values]),
-            ]);
+        string Upgrade(params string[] values) =>
+            Chart.Helm(
+                [
+                    "upgrade",
+                    "--install",
+                    "loom",
+                    Chart.Folder,
+                    "-n",
+                    "loom",
+                    "--kubeconfig",
+                    server.Setup.Kubeconfig,
+                    .. Chart.Set([.. Everything, .. values]),
+                ],
+                mayFail: true
+            );
         Task UntilAsync(string component, int count) =>
             server.UntilAsync($"{Pods}?labelSelector=app.kubernetes.io/component={component}", pods =>
                 pods.IsSuccess && pods.Json.Items().Length == count
             );
 
+        // No kubelet runs the pods of Jobs.
+        async Task SucceedAsync(string component, int count)
+        {
+            string selector = $"app.kubernetes.io/component={component}";
+            await UntilAsync(component, count);
+            foreach (JsonNode one in (await server.GetAsync($"{Pods}?labelSelector={selector}")).Json.Items())
+            {
+                server.Kubectl([
+                    "patch",
+                    "pod",
+                    one.Name(),
+                    "-n",
+                    "loom",
+                    "--subresource=status",
+                    "-p",
+                    """{"status": {"phase": "Succeeded"}}""",
+                ]);
+            }
+
+            server.Kubectl(["wait", "job", "--all", "-n", "loom", "--for=condition=complete", "--timeout=2m"]);
+        }
+
         Upgrade("restoreFrom=s3://backups/prod/one");
-        await UntilAsync("restore", 6);
+        Assert.That(Upgrade(), Does.Contain("has not restored its volume"));
+        await SucceedAsync("restore", 6);
         Upgrade();
         await UntilAsync("member", 6);
         await UntilAsync("sync", 1);
@@ -121,7 +155,18 @@ public sealed class ChartObjectsTests
             (int?)budget.Json["status"]!["expectedPods"] == 6
         );
 
-        Upgrade("membersPerZone=1");
+        // Pods and their list stay until the Job has removed the members.
+        foreach (string fewer in (string[])["zones={a,b,d}", "membersPerZone=1"])
+        {
+            Assert.That(Upgrade(fewer), Does.Contain("run the same upgrade again"));
+            JsonNode set = (await server.GetAsync("/apis/apps/v1/namespaces/loom/statefulsets/loom-c")).Json;
+            Assert.That((int)set["spec"]!["replicas"]!, Is.EqualTo(2));
+            JsonNode files = (await server.GetAsync("/api/v1/namespaces/loom/configmaps/loom-members")).Json["data"]!;
+            Assert.That((string?)files["loom-a-0.yaml"], Does.Contain("loom-c-1@c"));
+        }
+
+        await SucceedAsync("sync", 1);
+        Assert.That(Upgrade("membersPerZone=1"), Does.Contain("STATUS: deployed").And.Not.Contain("upgrade again"));
         await UntilAsync("member", 3);
         Upgrade("membersPerZone=3", "image.tag=2");
         await UntilAsync("member", 9);

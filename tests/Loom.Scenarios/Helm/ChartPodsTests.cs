@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Loom.Scenarios.S3;
 using Loom.Store;
@@ -50,8 +51,17 @@ public sealed class ChartPodsTests
             await pods.UntilReadyAsync(pods.Members);
         }
 
-        // The votes are with the pods that go now.
+        // The votes are with the pods that go now. The first upgrade brings only the new Job.
+        JsonNode[] both = Chart.Render([.. values, "membersPerZone=2"]);
+        await pods.ApplyAsync([
+            .. both.Except(both.OfKind("Job")),
+            .. Chart.Render([.. values, "membersPerZone=1"]).OfKind("Job"),
+        ]);
         await ScaleAsync(1, values);
+        await AllHaveTheKeyAsync();
+
+        // They come back to their old volumes.
+        await ScaleAsync(2, values);
         await AllHaveTheKeyAsync();
     }
 

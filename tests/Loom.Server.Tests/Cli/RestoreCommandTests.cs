@@ -324,6 +324,14 @@ internal sealed class RestoreCommandTests
             await restore.WaitForExitAsync();
             string found = await OpenAsync(data, Keys);
             met[found] = met.GetValueOrDefault(found) + 1;
+            if (found == "refused" && met[found] == 1)
+            {
+                // The same command is enough, as for a Job that Kubernetes starts again.
+                using Process again = StartRestore(large, name);
+                await again.WaitForExitAsync();
+                Assert.That(await OpenAsync(data, Keys), Is.EqualTo("whole"));
+            }
+
             if (Directory.Exists(data))
             {
                 Directory.Delete(data, recursive: true);

@@ -32,11 +32,39 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{- define "loom.token" }}{{ .Release.Namespace }}.{{ include "loom.name" . }}{{ end }}
 
-{{/* All members, as --initial-cluster takes them. */}}
+{{/* The number of members in each zone that the values ask for, as JSON. */}}
+{{- define "loom.wanted" -}}
+{{- $sizes := dict }}
+{{- range .Values.zones }}
+{{- $_ := set $sizes . (int $.Values.membersPerZone) }}
+{{- end }}
+{{- toJson $sizes }}
+{{- end }}
+
+{{/*
+The number of pods in each zone, as JSON. A pod may have a vote, or the last copy of a write.
+So it stays until the Job has removed it from the cluster. Under helm template, lookup finds nothing.
+*/}}
+{{- define "loom.sizes" -}}
+{{- $sizes := include "loom.wanted" . | fromJson }}
+{{- if not (dig "status" "succeeded" 0 (lookup "batch/v1" "Job" .Release.Namespace (include "loom.syncName" .))) }}
+{{- range $set := (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $zone := dig "spec" "selector" "matchLabels" "loom/zone" "" $set }}
+{{- if and (eq $set.metadata.name (printf "%s-%s" (include "loom.name" $) $zone)) (gt (int $set.spec.replicas) (int (get $sizes $zone))) }}
+{{- $_ := set $sizes $zone (int $set.spec.replicas) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- toJson $sizes }}
+{{- end }}
+
+{{/* Members as --initial-cluster takes them. Takes (list ROOT SIZES), with the JSON of one of the two above. */}}
 {{- define "loom.members" -}}
+{{- $sizes := last . | fromJson }}
+{{- $ := first . }}
 {{- $entries := list }}
-{{- range $zone := .Values.zones }}
-{{- range $i := until (int $.Values.membersPerZone) }}
+{{- range $zone, $size := $sizes }}
+{{- range $i := until (int $size) }}
 {{- $pod := printf "%s-%s-%d" (include "loom.name" $) $zone $i }}
 {{- $role := ternary "" "/standby" (eq $i 0) }}
 {{- $entries = append $entries (printf "%s@%s%s=%s://%s.%s:2380" $pod $zone $role (include "loom.peerScheme" $) $pod (include "loom.domain" $)) }}

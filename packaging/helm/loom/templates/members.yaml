@@ -11,6 +11,15 @@
 {{- fail (printf "The chart sets %s itself. Remove it from settings." .) }}
 {{- end }}
 {{- end }}
+{{- if not .Values.restoreFrom }}
+{{- range $job := (lookup "batch/v1" "Job" .Release.Namespace "").items }}
+{{- $labels := dig "spec" "template" "metadata" "labels" dict $job }}
+{{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "app.kubernetes.io/component") "restore") (not (dig "status" "succeeded" 0 $job)) }}
+{{- fail (printf "The Job %s has not restored its volume, so the members could form an empty cluster. Nothing was changed. Wait for it, or read its log and install again." $job.metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $sizes := include "loom.sizes" . }}
 {{- $secrets := dict "peer" $tls.peerSecret "server" $tls.serverSecret "client" $tls.clientSecret "backup" .Values.backups.keySecret }}
 # One file for each pod. The list of members is here and not in the pods' template, so scaling restarts no pod.
 apiVersion: v1
@@ -19,10 +28,10 @@ metadata:
   name: {{ $name }}-members
   labels: {{- include "loom.labels" . | nindent 4 }}
 data:
-  {{- range $zone := .Values.zones }}
-  {{- range $i := until (int $.Values.membersPerZone) }}
+  {{- range $zone, $size := fromJson $sizes }}
+  {{- range $i := until (int $size) }}
   {{ $name }}-{{ $zone }}-{{ $i }}.yaml: |
-    initial-cluster: {{ include "loom.members" $ | quote }}
+    initial-cluster: {{ include "loom.members" (list $ $sizes) | quote }}
     {{- if and $.Values.backups.url (eq $i 0) }}
     backup-url: {{ quote $.Values.backups.url }}
     backup-schedule: {{ quote $.Values.backups.schedule }}
@@ -34,7 +43,7 @@ data:
     {{- end }}
   {{- end }}
   {{- end }}
-{{- range $zone := .Values.zones }}
+{{- range $zone, $size := fromJson $sizes }}
 {{- if gt (len (printf "%s-%s" $name $zone)) 52 }}
 {{- fail (printf "%s-%s has more than 52 characters, so Kubernetes could make no pod. Choose a shorter name for the release." $name $zone) }}
 {{- end }}
@@ -46,7 +55,7 @@ metadata:
   labels: {{- include "loom.labels" $ | nindent 4 }}
 spec:
   serviceName: {{ $name }}-peers
-  replicas: {{ if $.Values.restoreFrom }}0{{ else }}{{ $.Values.membersPerZone }}{{ end }}
+  replicas: {{ if $.Values.restoreFrom }}0{{ else }}{{ int $size }}{{ end }}
   # A member is ready only with a quorum, so none may wait for another.
   podManagementPolicy: Parallel
   minReadySeconds: 10
@@ -96,10 +105,10 @@ spec:
             - --initial-cluster-token={{ include "loom.token" $ }}
             # Emptied voters form no new cluster while a standby may still have the data.
             - --form-with-standbys=true
-            - --listen-peer-urls={{ include "loom.peerScheme" $ }}://0.0.0.0:2380
-            - --listen-client-urls={{ include "loom.clientScheme" $ }}://0.0.0.0:2379
+            - --listen-peer-urls={{ include "loom.peerScheme" $ }}://{{ $.Values.listenAddress }}:2380
+            - --listen-client-urls={{ include "loom.clientScheme" $ }}://{{ $.Values.listenAddress }}:2379
             - --advertise-client-urls={{ include "loom.clientScheme" $ }}://$(POD_NAME).{{ include "loom.domain" $ }}:2379
-            - --listen-metrics-urls=http://0.0.0.0:2381
+            - --listen-metrics-urls=http://{{ $.Values.listenAddress }}:2381
             {{- if $tls.peerSecret }}
             - --peer-cert-file=/run/loom/peer/tls.crt
             - --peer-key-file=/run/loom/peer/tls.key

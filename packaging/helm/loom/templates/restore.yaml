@@ -33,11 +33,13 @@ spec:
         - name: restore
           {{- include "loom.container" $ | nindent 10 }}
           args:
+            - backup
             - restore
             - {{ quote $.Values.restoreFrom }}
             - --name={{ $pod }}
             - --data-dir=/var/lib/loom/data
-            - --initial-cluster={{ include "loom.members" $ }}
+            - --bump-revision={{ int64 $.Values.restoreBumpRevision }}
+            - --initial-cluster={{ include "loom.members" (list $ (include "loom.wanted" $)) }}
             - --initial-cluster-token={{ include "loom.token" $ }}
             {{- with get $.Values.settings "placement-goal" }}
             - --placement-goal={{ . }}

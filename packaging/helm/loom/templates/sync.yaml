@@ -5,7 +5,7 @@ restartPolicy: OnFailure
 containers:
   - name: sync
     {{- include "loom.container" . | nindent 4 }}
-    args: [member, sync, {{ include "loom.members" . | quote }}, --timeout=30s]
+    args: [member, sync, {{ include "loom.members" (list . (include "loom.wanted" .)) | quote }}, --timeout=30s]
     env:
       - {name: LOOM_ENDPOINTS, value: {{ include "loom.endpoint" . | quote }}}
       {{- include "loom.clientTls" . | nindent 6 }}
@@ -22,15 +22,17 @@ volumes:
   {{- end }}
   {{- include "loom.secretVolumes" $secrets | nindent 2 }}
 {{- end }}
+{{/* A Job cannot be changed, so another list needs another name. */}}
+{{- define "loom.syncName" -}}
+{{ include "loom.name" . | trunc 48 }}-sync-{{ include "loom.syncPod" . | sha256sum | trunc 8 }}
+{{- end }}
 {{- if not .Values.restoreFrom }}
-{{- $pod := include "loom.syncPod" . }}
 # It adds and removes members after a change of membersPerZone, and fails until the cluster has a quorum.
 # It is no hook: helm --wait runs hooks when all pods are ready, and a new pod is ready only after this.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  # A Job cannot be changed, so another list needs another name.
-  name: {{ include "loom.name" . | trunc 48 }}-sync-{{ sha256sum $pod | trunc 8 }}
+  name: {{ include "loom.syncName" . }}
   labels: {{- include "loom.labels" . | nindent 4 }}
 spec:
   backoffLimit: 1000
@@ -39,5 +41,5 @@ spec:
       labels:
         {{- include "loom.selector" . | nindent 8 }}
         app.kubernetes.io/component: sync
-    spec: {{- $pod | nindent 6 }}
+    spec: {{- include "loom.syncPod" . | nindent 6 }}
 {{- end }}
