@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Text.RegularExpressions;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -11,7 +12,7 @@ using Loom.Raft.Options;
 namespace Loom.S3;
 
 /// <summary>Calls the server with a timeout. It turns each failure into an <see cref="IOException"/> that holds no secret.</summary>
-internal sealed class S3Connection(S3Url url, IAmazonS3? given)
+internal sealed partial class S3Connection(S3Url url, IAmazonS3? given)
 {
     // The SDK may ask the network for a region and for credentials. That must not delay or fail the start of a member.
     private readonly Lazy<IAmazonS3> client = new(() => given ?? Connect(url), LazyThreadSafetyMode.PublicationOnly);
@@ -98,11 +99,17 @@ internal sealed class S3Connection(S3Url url, IAmazonS3? given)
             _ when exception.GetBaseException()
                     is var cause
                         and (IOException or HttpRequestException or SocketException or AuthenticationException) =>
-                new S3Exception($"{failed}: {cause.Message.TrimEnd('.')}. Check the endpoint and the network."),
+                new S3Exception(
+                    $"{failed}: {UserInUrl().Replace(cause.Message, "://").TrimEnd('.')}. Check the endpoint and the network."
+                ),
             _ => new S3Exception(
                 $"{failed}: {exception.GetBaseException().GetType().Name}. Check the endpoint and the credentials."
             ),
         };
+
+    // .NET quotes the URL of a proxy with its password.
+    [GeneratedRegex(@"://\S*@")]
+    private static partial Regex UserInUrl();
 
     private static string Advice(AmazonS3Exception refusal) =>
         refusal switch

@@ -83,11 +83,11 @@ internal sealed class S3Part(
         upload = null;
 
         // A server that copies wrongly must not push the older backups out.
-        if (storage.LengthOf(name, cancellationToken) is long copied && copied != length)
+        if (PublishedLength() is long copied && copied != length)
         {
             storage.Delete(name, cancellationToken);
             throw new S3Exception(
-                $"The server's copy of {key} has {copied} bytes in place of {length}. Check the server."
+                $"The server's copy of {key} has {copied} bytes in place of {length}, so {name} was deleted. Check the server."
             );
         }
     }
@@ -100,6 +100,20 @@ internal sealed class S3Part(
         }
 
         base.Dispose(disposing);
+    }
+
+    private long PublishedLength()
+    {
+        try
+        {
+            return storage.LengthOf(name, cancellationToken);
+        }
+        catch (S3Exception exception)
+        {
+            throw new S3Exception(
+                $"{name} was written, in place of any object of that name, but its length is not checked. Test it with loom backup test. {exception.Message}"
+            );
+        }
     }
 
     private void Send()

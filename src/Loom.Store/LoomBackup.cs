@@ -83,7 +83,7 @@ public static partial class LoomBackup
     /// <summary>
     /// Writes a backup (<see cref="ILoomMaintenance.OpenBackupAsync"/>, or what came of one) to PATH.part, flushes it, reads
     /// it back whole and verifies it, and only then gives it its name, durably.
-    /// If anything fails there is no new file of that name, and an old one is still there.
+    /// If anything fails there is no new file of that name, and an old one is still there. Otherwise the error says so.
     /// </summary>
     /// <exception cref="LoomException">TargetExists: there is such a file, and it may not be replaced. Corruption: what
     /// arrived is no whole backup.</exception>

@@ -45,10 +45,14 @@ internal static class BackupListing
                 : null;
         }
         catch (Exception exception)
-            when (exception is FileNotFoundException || (name is null && BackupFile.IsOfOneFile(exception)))
+            when (exception is FileNotFoundException || (IsForeign(storage, file) && BackupFile.IsOfOneFile(exception)))
         {
             // Retention has deleted it a moment ago, or it is the file of another program.
             return null;
         }
     }
+
+    /// <summary>Only such a file may be unreadable. Otherwise the list could lack the newest backup, without a word.</summary>
+    private static bool IsForeign(LoomBackupStorage storage, StoredFile file) =>
+        storage is BackupFolder && !file.Name.EndsWith(".backup", StringComparison.Ordinal);
 }

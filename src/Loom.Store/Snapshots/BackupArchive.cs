@@ -65,7 +65,10 @@ internal static class BackupArchive
     {
         if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic)
         {
-            throw Damaged(0, "it does not begin as a backup of Loom does (loom import reads what etcd saved)");
+            throw Damaged(
+                0,
+                "it does not begin as a backup of Loom does. For a snapshot of etcd, run: loom import FILE"
+            );
         }
 
         // The checksum comes first: a flipped bit in the format is damage, not a newer version.

@@ -33,7 +33,9 @@ internal sealed class OpenCaptures
             }
             else if (clusterTime - since >= LimitNanoseconds)
             {
-                snapshot.End("it is older than ten minutes, and compaction cannot wait longer");
+                snapshot.End(
+                    "it is older than ten minutes, and compaction cannot wait longer. A backup of this size needs a faster disk or link"
+                );
                 open.RemoveAt(i);
             }
         }

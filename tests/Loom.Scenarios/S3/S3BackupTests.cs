@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -312,6 +313,32 @@ public sealed class S3BackupTests
             Does.Contain("WebIdentityToken=the-token-of-a-pod")
                 .And.Contain($"Credential={S3Server.KeyId}/")
                 .And.Contain("the-session")
+        );
+    }
+
+    [Test]
+    public async Task The_password_of_a_proxy_is_not_shown()
+    {
+        using TcpListener proxy = new(IPAddress.Loopback, 0);
+        proxy.Start();
+        _ = Task.Run(async () =>
+        {
+            while (true)
+            {
+                using TcpClient caller = await proxy.AcceptTcpClientAsync();
+                _ = await caller.GetStream().ReadAsync(new byte[4096]);
+                await caller.GetStream().WriteAsync("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n"u8.ToArray());
+            }
+        });
+        string url = $"http://ann:a-secret@{proxy.LocalEndpoint}";
+        Dictionary<string, string> variables = new(S3Server.Credentials)
+        {
+            ["HTTPS_PROXY"] = url,
+            ["https_proxy"] = url,
+        };
+        Assert.That(
+            await RunAsync(variables, 1, ["backup", "list", "s3://backups?endpoint=https://s3.example.invalid"]),
+            Does.Contain($"http://{proxy.LocalEndpoint}").And.Not.Contain("a-secret")
         );
     }
 

@@ -1,5 +1,6 @@
 using Loom.Raft.Platform;
 using Loom.Store.Backups;
+using Loom.Store.Model;
 using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 using NUnit.Framework;
@@ -48,6 +49,27 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         string second = (await Attempt(store).RunAsync(Start.AddHours(2), default)).Path;
 
         Assert.That(Names(), Is.EquivalentTo(copies.Concat([text, link, Path.GetFileName(second)])));
+    }
+
+    [Test]
+    public async Task A_storage_that_fails_reads_spoils_no_backup_and_gives_no_shorter_list()
+    {
+        await using LoomStore store = await OpenAsync(keep: 1);
+        await Attempt(store).RunAsync(Start, default);
+        LoomBackupStorage folder = Own(store).Storage;
+        OwnBackups own = new(
+            new Unreadable(folder, new TimeoutException()),
+            store.Replica.Options,
+            Cluster,
+            NullLogger.Instance
+        );
+
+        await new BackupAttempt(store.Replica, own).RunAsync(Start.AddHours(1), default);
+        Assert.That(Hours(), Is.EqualTo(new[] { 0, 1 }));
+
+        Array.ForEach(Directory.GetFiles(Folder), path => File.Move(path, path + ".by-hand"));
+        Assert.That(LoomBackup.List(folder), Has.Count.EqualTo(2));
+        Assert.Throws<IOException>(() => LoomBackup.List(new Unreadable(folder, null)));
     }
 
     [Test]
@@ -148,5 +170,29 @@ internal sealed class BackupAttemptTests : BackupFolderTest
         LoomStore store = ImmediateNode.OpenStore(out _, options);
         await store.PutAsync("a"u8.ToArray(), Secret);
         return store;
+    }
+
+    /// <summary>Stands for a server that takes uploads, and serves no published object.</summary>
+    private sealed class Unreadable(LoomBackupStorage folder, Exception? cause) : LoomBackupStorage
+    {
+        public override string Location => folder.Location;
+
+        internal override string PathOf(string name) => folder.PathOf(name);
+
+        internal override List<StoredFile> List(CancellationToken token) => folder.List(token);
+
+        internal override List<string> ListParts(CancellationToken token) => folder.ListParts(token);
+
+        internal override long LengthOf(string name, CancellationToken token) => folder.LengthOf(name, token);
+
+        internal override Stream OpenRead(string name, int? limit, CancellationToken token) =>
+            throw new IOException("The server is busy.", cause);
+
+        internal override BackupPart BeginPart(string name, bool overwrite, long bytes, CancellationToken token) =>
+            folder.BeginPart(name, overwrite, bytes, token);
+
+        internal override void RemovePart(string name, CancellationToken token) => folder.RemovePart(name, token);
+
+        internal override void Delete(string name, CancellationToken token) => folder.Delete(name, token);
     }
 }

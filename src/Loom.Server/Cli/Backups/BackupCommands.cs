@@ -31,6 +31,11 @@ internal static class BackupCommands
                 LoomBackup.List(BackupPlace.OfMany(NotEmpty(parsed, folder)), session.CancellationToken)
             );
             Write(session.Data, files);
+            if (files.Count == 0)
+            {
+                session.Note("note: no backup was found there");
+            }
+
             return ExitCode.Ok;
         });
     }

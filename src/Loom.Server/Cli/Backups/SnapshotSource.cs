@@ -4,6 +4,7 @@ using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft.Platform;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 
@@ -14,9 +15,14 @@ namespace Loom.Server.Cli.Backups;
 /// </summary>
 internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
 {
+    /// <summary>A member ends a stream that is not read for its response timeout, a minute by default.</summary>
+    private const int LongPauseMilliseconds = 30_000;
+
     private AsyncServerStreamingCall<SnapshotResponse>? call;
     private ReadOnlyMemory<byte> blob;
     private long received;
+    private long lastRead;
+    private long longestPause;
 
     public override bool CanRead => true;
 
@@ -33,7 +39,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
 
         while (blob.IsEmpty)
         {
-            if (await session.Client.NextAsync(call) is not { } response)
+            if (await NextAsync(call) is not { } response)
             {
                 session.Progress.Show("verifying the backup", null, ProgressLine.Mebibytes(received));
                 return 0;
@@ -64,11 +70,35 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         base.Dispose(disposing);
     }
 
+    private async Task<SnapshotResponse?> NextAsync(AsyncServerStreamingCall<SnapshotResponse> stream)
+    {
+        longestPause = Math.Max(longestPause, received == 0 ? 0 : Environment.TickCount64 - lastRead);
+        try
+        {
+            return await session.Client.NextAsync(stream);
+        }
+        catch (CommandException exception) when (longestPause > LongPauseMilliseconds)
+        {
+            throw CommandException.Failure(
+                $"the backup's target took {longestPause / 1000} s for one piece, and the member waits a minute at most. Nothing was saved ({exception.Message.TrimEnd('.')})",
+                "save the backup to a local file, and copy that"
+            );
+        }
+        finally
+        {
+            lastRead = Environment.TickCount64;
+        }
+    }
+
     private async Task ReachTheNewestAsync()
     {
         try
         {
             await session.Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true });
+        }
+        catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.StateAwaited))
+        {
+            // The call for the backup says that too.
         }
         catch (CommandException exception) when (exception.ExitCode == ExitCode.NoQuorum)
         {

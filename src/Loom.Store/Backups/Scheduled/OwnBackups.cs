@@ -42,6 +42,24 @@ internal sealed class OwnBackups(LoomBackupStorage storage, LoomOptions options,
     /// <param name="cancellationToken">Ends it.</param>
     public void Prune(BackupName taken, CancellationToken cancellationToken)
     {
+        try
+        {
+            DeleteOld(taken, cancellationToken);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The backup is there. A failure would bring another one within seconds, and each would push an old one out.
+            log.LogWarning(
+                BackupEvents.BackupNotDeleted,
+                "Retention could not delete the old backups in {Path}: {Reason} This member tries again at its next backup.",
+                storage.Location,
+                exception.Message
+            );
+        }
+    }
+
+    private void DeleteOld(BackupName taken, CancellationToken cancellationToken)
+    {
         List<BackupName> all = List(cancellationToken);
         IEnumerable<BackupName> daily = all.DistinctBy(name => name.Time.UtcDateTime.Date).Take(options.BackupKeepDays);
         foreach (BackupName old in all.Skip(options.BackupKeep).Except(daily).Reverse())
