@@ -171,7 +171,7 @@ internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
             )
             .ConfigureAwait(false);
         return auth.FindUser(name) is { } found
-            ? new AuthNames(revision, found.Roles)
+            ? new AuthNames(revision, found.Roles) { HasNoPassword = !found.HasPassword }
             : throw Refusals.ToException(LoomErrorCode.UserNotFound);
     }
 

@@ -17,6 +17,8 @@ internal sealed class LoomImport(CallerAccess access)
 
     public int MaxStepBytes => Replica.Options.MaxRequestBytes;
 
+    public string? CertifiedUser => access.CertifiedUser;
+
     private StoreReplica Replica => access.Replica;
 
     /// <summary>Tells other members that this version can apply the steps of an import.</summary>

@@ -23,6 +23,8 @@ internal sealed class EtcdProcess : IDisposable
 
     public string Endpoint { get; }
 
+    public string DataDirectory => directory;
+
     public GrpcChannel Channel { get; }
 
     public static Task<EtcdProcess> StartAsync(params string[] options) => StartAsync(EtcdRelease.V34, options);

@@ -28,6 +28,8 @@ internal sealed class ImportService(Callers callers, EtcdLimits limits) : Import
             MaxStepBytes = Math.Min(store.Import().MaxStepBytes, limits.MaxEncodedBytes),
             QuotaBytes = store.Status.QuotaBytes,
             ClusterId = store.Status.Raft.ClusterId,
+            UsersEnabled = state.Auth.State.IsEnabled,
+            CertifiedUser = store.Import().CertifiedUser ?? "",
         };
     }
 

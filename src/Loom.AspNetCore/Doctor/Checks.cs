@@ -188,6 +188,13 @@ internal static class Checks
         "Mend the cause that the member names. It tries again by itself. To save the state now, run: loom backup save FILE."
     );
 
+    public static readonly Check ImportUnfinished = Add(
+        "import-unfinished",
+        "An import from etcd has not finished",
+        "The cluster holds a part of etcd's data. It serves no reads, writes or backups.",
+        "Finish it with loom import. A running etcd needs --switch."
+    );
+
     public static readonly Check QuotaReached = Add(
         "quota-reached",
         "The quota is reached",

@@ -4,7 +4,7 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Doctor;
 
-/// <summary>Disks, backups and the quota.</summary>
+/// <summary>Disks, backups, an import and the quota.</summary>
 internal static class SpaceRules
 {
     private const long ComfortableBytes = 512L << 20;
@@ -39,6 +39,7 @@ internal static class SpaceRules
     public static IEnumerable<Finding> Of(ClusterView cluster) =>
         cluster
             .Examined.SelectMany(one => (Finding?[])[Space(one), Kind(one), Speed(one), Backups(one)])
+            .Append(Import(cluster))
             .Append(Quota(cluster))
             .Append(History(cluster))
             .OfType<Finding>();
@@ -70,6 +71,11 @@ internal static class SpaceRules
 
     private static Finding? Backups(Examined one) =>
         one.Facts.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name) : null;
+
+    private static Finding? Import(ClusterView cluster) =>
+        cluster.Examined.Any(one => one.Facts.IsImporting)
+            ? Checks.ImportUnfinished.Warning("The cluster serves no client until the import has finished.")
+            : null;
 
     private static Finding? Kind(Examined one)
     {

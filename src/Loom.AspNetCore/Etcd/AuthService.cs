@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Store;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
@@ -106,7 +107,14 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
     ) =>
         CallAsync(
             context,
-            auth => auth.ChangePasswordAsync(request.Name, request.Password, CancellationToken.None),
+            async auth =>
+                context.RequestHeaders.Get(CallMetadata.RequirePassword) is not null
+                && (await auth.GetUserAsync(request.Name, CancellationToken.None)).HasNoPassword
+                    ? throw new LoomException(
+                        LoomErrorCode.NoPasswordUser,
+                        "The user was added without a password, and cannot get one. Nothing was changed. Add another user with a password and the same roles."
+                    )
+                    : await auth.ChangePasswordAsync(request.Name, request.Password, CancellationToken.None),
             static header => new Wire.AuthUserChangePasswordResponse { Header = header }
         );
 

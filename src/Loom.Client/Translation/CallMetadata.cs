@@ -13,6 +13,9 @@ internal static class CallMetadata
     /// <summary>The id of the cluster that the caller means, in hexadecimal.</summary>
     public const string Cluster = "loom-cluster";
 
+    /// <summary>A change of a password fails for a user without one. Otherwise it succeeds and sets none, as in etcd.</summary>
+    public const string RequirePassword = "loom-require-password";
+
     public const string CodeTrailer = "loom-code";
     public const string OutcomeTrailer = "loom-outcome";
     public const string MessageTrailer = "loom-message-bin";

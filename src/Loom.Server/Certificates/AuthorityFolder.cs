@@ -66,20 +66,27 @@ internal sealed class AuthorityFolder : IDisposable
             }
         });
 
-    /// <summary>New certificates for the keys that the holder has. Without hosts, a member keeps its own.</summary>
-    public void Renew(CertificateHolder holder, TimeSpan validity)
+    /// <summary>
+    /// New certificates for the keys of the old ones, which need not be here. Without hosts, a member keeps its own.
+    /// All are signed before the first is written.
+    /// </summary>
+    public void Renew(IEnumerable<CertificateHolder> holders, TimeSpan validity)
     {
-        string folder = Path.Combine(path, holder.Name);
-        List<(string Pair, string Text)> renewed = [];
-        foreach (string pair in PairsOf(holder.Name))
+        List<(string Folder, string Pair, string Text)> renewed = [];
+        foreach (CertificateHolder holder in holders)
         {
-            using X509Certificate2 old = X509CertificateLoader.LoadCertificateFromFile(Certificate(folder, pair));
-            IEnumerable<string> hosts = holder.Hosts.Count > 0 ? HostsOf(pair, holder) : Issuer.HostsOf(old);
-            string key = File.ReadAllText(Key(folder, pair));
-            renewed.Add((pair, IssuerOf(pair).Renew(holder.Name, key, hosts, UseOf(pair), validity)));
+            string folder = Path.Combine(path, holder.Name);
+            foreach (string pair in PairsOf(holder.Name))
+            {
+                using X509Certificate2 old = X509CertificateLoader.LoadCertificateFromFile(Certificate(folder, pair));
+                IEnumerable<string> hosts = holder.Hosts.Count > 0 ? HostsOf(pair, holder) : Issuer.HostsOf(old);
+                renewed.Add(
+                    (folder, pair, IssuerOf(pair).Renew(holder.Name, old.PublicKey, hosts, UseOf(pair), validity))
+                );
+            }
         }
 
-        foreach ((string pair, string text) in renewed)
+        foreach ((string folder, string pair, string text) in renewed)
         {
             CopyAuthority(pair, folder);
             PairFiles.Replace(Certificate(folder, pair), text);

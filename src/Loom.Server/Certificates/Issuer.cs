@@ -74,7 +74,11 @@ internal sealed class Issuer : IDisposable
     public static IssuedPair SelfSigned(string name, IEnumerable<string> hosts, TimeSpan validity)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        CertificateRequest request = Leaf(name, key, hosts, CertificateUse.Server | CertificateUse.Client);
+        CertificateRequest request = Leaf(
+            Request(Subject(name), key),
+            hosts,
+            CertificateUse.Server | CertificateUse.Client
+        );
         DateTimeOffset now = DateTimeOffset.UtcNow;
         using X509Certificate2 certificate = request.CreateSelfSigned(now - Earlier, now + validity);
         return new IssuedPair(certificate.ExportCertificatePem() + "\n", Pem(key));
@@ -84,16 +88,12 @@ internal sealed class Issuer : IDisposable
     public IssuedPair Issue(string name, IEnumerable<string> hosts, CertificateUse use, TimeSpan? validFor = null)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        return new IssuedPair(Sign(Leaf(name, key, hosts, use), validFor), Pem(key));
+        return new IssuedPair(Sign(Leaf(Request(Subject(name), key), hosts, use), validFor), Pem(key));
     }
 
-    /// <summary>A new certificate for a key, both as PEM.</summary>
-    /// <exception cref="CryptographicException">The key is damaged, or of another kind.</exception>
-    public string Renew(string name, string key, IEnumerable<string> hosts, CertificateUse use, TimeSpan validFor)
-    {
-        using ECDsa same = ReadKey(key);
-        return Sign(Leaf(name, same, hosts, use), validFor);
-    }
+    /// <summary>A new certificate for a key, as PEM.</summary>
+    public string Renew(string name, PublicKey key, IEnumerable<string> hosts, CertificateUse use, TimeSpan validFor) =>
+        Sign(Leaf(Identified(new(Subject(name), key, HashAlgorithmName.SHA256)), hosts, use), validFor);
 
     /// <summary>A certificate of this CA with a later end, as PEM.</summary>
     public string Extend(TimeSpan validity)
@@ -144,9 +144,8 @@ internal sealed class Issuer : IDisposable
         return request;
     }
 
-    private static CertificateRequest Leaf(string name, ECDsa key, IEnumerable<string> hosts, CertificateUse use)
+    private static CertificateRequest Leaf(CertificateRequest request, IEnumerable<string> hosts, CertificateUse use)
     {
-        CertificateRequest request = Request(Subject(name), key);
         request.CertificateExtensions.Add(
             new X509BasicConstraintsExtension(
                 certificateAuthority: false,
@@ -216,9 +215,11 @@ internal sealed class Issuer : IDisposable
         }
     }
 
-    private static CertificateRequest Request(X500DistinguishedName subject, ECDsa key)
+    private static CertificateRequest Request(X500DistinguishedName subject, ECDsa key) =>
+        Identified(new(subject, key, HashAlgorithmName.SHA256));
+
+    private static CertificateRequest Identified(CertificateRequest request)
     {
-        CertificateRequest request = new(subject, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         return request;
     }

@@ -33,11 +33,15 @@ internal static class PairFiles
         FlushFolderOf(part);
     }
 
-    /// <summary>Makes a folder that only its owner may enter. It gets its name when it is whole.</summary>
+    /// <summary>
+    /// Makes a folder that only its owner may enter. It gets its name when it is whole.
+    /// An empty folder that exists is filled, and not replaced: it may be a link, a mount point or the working directory.
+    /// </summary>
     /// <exception cref="IOException">The path is taken, or cannot be written.</exception>
     public static void CreateFolder(string path, Action<string> fill)
     {
-        string part = PartOf(path);
+        bool exists = Directory.Exists(path) && !IsTaken(path);
+        string part = PartOf(exists ? Path.Combine(path, "part") : path);
         _ = OperatingSystem.IsWindows()
             ? Directory.CreateDirectory(part)
             : Directory.CreateDirectory(
@@ -48,14 +52,14 @@ internal static class PairFiles
         {
             fill(part);
             PosixFileSystem.Instance.FlushDirectory(part);
-
-            // Both calls fail where a file would be lost.
-            if (Directory.Exists(path))
+            if (exists)
             {
-                Directory.Delete(path, recursive: false);
+                MoveAll(part, path);
             }
-
-            Directory.Move(part, path);
+            else
+            {
+                Directory.Move(part, path);
+            }
         }
         catch
         {
@@ -69,6 +73,21 @@ internal static class PairFiles
     /// <summary>It is a file, or a folder that is not empty.</summary>
     public static bool IsTaken(string path) =>
         File.Exists(path) || (Directory.Exists(path) && Directory.EnumerateFileSystemEntries(path).Any());
+
+    /// <summary>The key of the CA comes last, because it marks the folder as usable. No move replaces a file.</summary>
+    private static void MoveAll(string from, string to)
+    {
+        foreach (
+            string entry in Directory
+                .GetFileSystemEntries(from)
+                .OrderBy(entry => Path.GetFileName(entry) == $"{CertificateFiles.Ca}.key")
+        )
+        {
+            Directory.Move(entry, Path.Combine(to, Path.GetFileName(entry)));
+        }
+
+        Directory.Delete(from);
+    }
 
     private static string PartOf(string path)
     {

@@ -1,14 +1,11 @@
 using System.CommandLine;
 using Loom.Server.Cli.Backups;
-using Loom.Store.Options;
 
 namespace Loom.Server.Cli;
 
 /// <summary>Keeps scripts working that spell a command as an older loom did, or as etcdctl does.</summary>
 internal static class OldSpellings
 {
-    private static readonly string[] LikelyVerbs = ["help", "ls", "create", "show"];
-
     /// <summary>The command above the verb, which is empty for <c>loom</c> itself; the old verb; today's.</summary>
     private static readonly (string Group, string Old, string Today)[] Verbs =
     [
@@ -54,11 +51,10 @@ internal static class OldSpellings
             return null;
         }
 
-        // A mistyped command must not write all data to a file of its name.
+        // A mistyped or guessed command must not write all data to a file of its name.
         return
             root.Parse(saving).CommandResult.Tokens is [{ Value: var file }]
-            && Spelling.Nearest(file, command.Subcommands.Select(verb => verb.Name)) is null
-            && !LikelyVerbs.Concat(root.Subcommands.Select(verb => verb.Name)).Contains(file)
+            && (file == "-" || file.AsSpan().ContainsAny('.', '/', Path.DirectorySeparatorChar))
             ? (saving, "warning: loom backup FILE is now loom backup save FILE")
             : null;
     }

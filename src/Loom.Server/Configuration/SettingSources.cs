@@ -15,6 +15,9 @@ internal readonly record struct SettingValue(string Text, string Origin);
 /// </summary>
 internal sealed class SettingSources
 {
+    /// <summary>The origin of the settings that --certs stands for.</summary>
+    public const string CertificateFolder = "the folder of --certs";
+
     private readonly Dictionary<string, SettingValue> values = new(StringComparer.Ordinal);
     private readonly List<string> warnings = [];
     private readonly IDictionary environment;
@@ -234,7 +237,7 @@ internal sealed class SettingSources
         ];
         foreach ((string name, string text) in implied.Where(setting => !IsGiven(setting.Name)))
         {
-            values[name] = new SettingValue(text, "the folder of --certs");
+            values[name] = new SettingValue(text, CertificateFolder);
         }
     }
 

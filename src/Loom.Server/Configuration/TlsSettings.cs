@@ -40,6 +40,17 @@ internal sealed class TlsSettings(SettingSources sources, string prefix, string 
     public TlsOptions? OfMembers(IReadOnlyList<string> listening, IReadOnlyList<string> members, string dataDirectory)
     {
         CheckPair();
+        if (
+            sources.Find(Name("client-cert-auth"))?.Origin == SettingSources.CertificateFolder
+            && listening.FirstOrDefault(url => !IsSecure(url)) is { } open
+        )
+        {
+            throw new ConfigurationException(
+                $"--certs is given, but the peer URL {open} is http. Every caller of that port could read all keys",
+                "write https:// in the peer URLs; while you switch a running cluster to TLS, give --peer-client-cert-auth=true yourself"
+            );
+        }
+
         WarnOfCleartext(listening);
         return Required([.. listening, .. members]) || IsGiven || IsAuto ? Options(dataDirectory) : null;
     }

@@ -55,7 +55,10 @@ internal sealed class CallerAccess
     /// <summary>
     /// The embedding process knows by its own means who calls, such as by a certificate: that user needs no password.
     /// </summary>
-    public bool IsVouchedFor => identity?.User is not null;
+    public bool IsVouchedFor => CertifiedUser is not null;
+
+    /// <summary>The user of <see cref="IsVouchedFor"/>.</summary>
+    public string? CertifiedUser => identity?.User;
 
     /// <summary>
     /// Users and roles as this member has published them, also while it serves no read. A write that it passes on is

@@ -60,6 +60,14 @@ internal static class BackupFile
         {
             using Stream archive = OpenArchive(source, keys, out string? keyId);
             InspectedBackup backup = BackupInspection.Run(source.Path, archive, read, cancellationToken);
+            if (backup.Header.State.Import is not null)
+            {
+                // Only a recovery writes one. Its raised revision would keep the import from ever finishing.
+                throw RaftException.CannotOpen(
+                    "It holds only a part of an import from etcd. Import into a new cluster: etcd still has all data."
+                );
+            }
+
             return keyId is null
                 ? backup
                 : backup with

@@ -88,6 +88,7 @@ internal sealed class MemberInspector : IDisposable
         LoomStatus now = status();
         facts.Status = Describe(now, usersEnabled());
         facts.OpenPeerUrls = OwnSettings.OpenPeerUrls(options, now);
+        facts.IsImporting = now.Warnings.Contains(NodeErrors.ImportRuns);
         facts.Time = DateTimeOffset.UtcNow;
         return JsonSerializer.SerializeToUtf8Bytes(facts, ReportJson.Default.MemberReport);
     }

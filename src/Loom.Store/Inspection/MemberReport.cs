@@ -42,6 +42,9 @@ internal sealed record MemberReport
     /// <summary>Addresses of the peer port that other machines reach without a certificate.</summary>
     public IReadOnlyList<string> OpenPeerUrls { get; set; } = [];
 
+    /// <summary>An import from etcd has begun, and has not finished.</summary>
+    public bool IsImporting { get; set; }
+
     /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
     public string? BackupProblem { get; set; }
 

@@ -83,6 +83,38 @@ public sealed class FileImportTests
         await cluster.AssertEqualAsync(etcd, compacted);
     }
 
+    [Test]
+    [Category(Tier.Full)]
+    public async Task An_import_neither_lets_strangers_in_nor_locks_the_operator_out()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35, "--bcrypt-cost", "4");
+        using ProcessCluster cluster = await Clusters.OneAsync(["--bcrypt-cost", "4"]);
+        string[] loom = ["--endpoints", cluster.Members[0].Endpoint, "--timeout", "60s"];
+        string open = Path.Combine(cluster.Root, "open");
+        await etcd.Channel.PutAsync("k");
+        Array.ForEach(["user add root --no-password", "user grant-role root root"], line => etcd.Ctl(line));
+        Array.ForEach(["user add old:weak", "user grant-role old root", $"snapshot save {open}"], line =>
+            etcd.Ctl(line)
+        );
+        Array.ForEach(["user delete old", "auth enable"], line => etcd.Ctl(line));
+
+        // No caller can ask this etcd for a snapshot any more. It has flushed its database, and holds a lock on it.
+        string database = Path.Combine(etcd.DataDirectory, "member", "snap", "db");
+        Interop.Run("cp", [database, open + ".locked"]);
+        await CommandRun.OfAsync([.. loom, "user", "add", "root:mine"]);
+        await CommandRun.OfAsync([.. loom, "auth", "enable"]);
+
+        CommandRun run = await cluster.ImportAsync(open + ".locked", "--skip-hash-check", "--user", "root:mine");
+        Assert.That(run.Error, Does.Contain("would lock you out. Nothing was changed"));
+
+        run = await cluster.ImportAsync(open, "--user", "root:mine");
+        Assert.That(run.Error, Does.Contain("users and roles are left out"));
+        Assert.That(
+            (await CommandRun.OfAsync([.. loom, "--user", "root:mine", "user", "list"])).Output,
+            Is.EqualTo("root\n")
+        );
+    }
+
     /// <summary>Such an etcd holds a record without a key, and its revision lies far above its last write.</summary>
     [Test]
     [Category(Tier.Full)]

@@ -29,11 +29,18 @@ internal static class ImportCalls
         CommandRun.OfAsync(Arguments(cluster, more));
 
     /// <summary>Returns when it has copied the snapshot.</summary>
-    public static async Task<WatchedProcess> FollowAsync(this ProcessCluster cluster, string etcd)
+    public static async Task<WatchedProcess> FollowAsync(
+        this ProcessCluster cluster,
+        string etcd,
+        Dictionary<string, string>? environment = null
+    )
     {
         WatchedProcess follower = new();
         follower.Start(
-            NodeProgram.StartInfo(NodeProgram.Command(NodeProgram.Today, Arguments(cluster, "--from", etcd)))
+            NodeProgram.StartInfo(
+                NodeProgram.Command(NodeProgram.Today, Arguments(cluster, "--from", etcd)),
+                environment: environment
+            )
         );
         await follower.WaitUntilSaysAsync("following etcd");
         return follower;

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
 using Loom.TestNodes;
@@ -147,6 +149,73 @@ public sealed class LiveImportTests
         await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.PutAsync("k"));
     }
 
+    [Test]
+    [Category(Tier.Full)]
+    public async Task The_doctor_names_an_unfinished_import_and_no_recovery_makes_a_cluster_of_it()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.ThreeAsync();
+        await etcd.Channel.PutAsync("k");
+        using WatchedProcess follower = await cluster.FollowAsync(etcd.Endpoint);
+        MemberProcess leader = await cluster.LeaderAsync();
+        CommandRun run = await CommandRun.OfAsync("doctor", "--wait", "15s", "--endpoints", leader.Endpoint);
+        Assert.That(run.Output, Does.Contain("import-unfinished"));
+
+        cluster.Members.ToList().ForEach(member => member.Kill());
+        string lost = string.Join(',', cluster.Members.Where(member => member != leader).Select(member => member.Name));
+        run = await CommandRun.OfAsync(
+            "recover",
+            leader.DataDirectory,
+            "--lost",
+            lost,
+            "--data-dir",
+            Path.Combine(cluster.Root, "new"),
+            "--backup",
+            Path.Combine(cluster.Root, "backup")
+        );
+        Assert.That(run.Error, Does.Contain("only a part of an import"));
+        Assert.That(Directory.Exists(Path.Combine(cluster.Root, "new")), Is.False);
+    }
+
+    /// <summary>Method: the roles of both are too many bytes together. Only the last step finds that out.</summary>
+    [Test]
+    [Category(Tier.Full)]
+    public async Task A_switch_that_is_refused_gives_etcd_its_writes_back()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("k");
+        await AddLargeRoleAsync(etcd.Channel, "theirs", 2);
+        await Assert.CatchAsync<RpcException>(() => AddLargeRoleAsync(cluster.Members[0].Channel, "ours", 200));
+
+        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Error, Does.Contain("has lifted its alarm in etcd"));
+        Assert.That(run.Code, Is.Not.Zero);
+        Assert.That(await etcd.Channel.PutAsync("k"), Is.EqualTo(3));
+        await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.PutAsync("k"));
+
+        await new Auth.AuthClient(etcd.Channel).RoleDeleteAsync(new() { Role = "theirs" });
+        run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(await cluster.Members[0].Channel.PutAsync("k"), Is.EqualTo(4));
+    }
+
+    [Test]
+    [Category(Tier.Full)]
+    public async Task An_etcd_without_space_is_not_switched()
+    {
+        using EtcdProcess etcd = await EtcdProcess.StartAsync(EtcdRelease.V35);
+        using ProcessCluster cluster = await Clusters.OneAsync([]);
+        await etcd.Channel.PutAsync("k");
+        await new Maintenance.MaintenanceClient(etcd.Channel).AlarmAsync(
+            new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }
+        );
+
+        CommandRun run = await cluster.ImportAsync("--from", etcd.Endpoint, "--switch");
+        Assert.That(run.Error, Does.Contain("etcd has the alarm NOSPACE. Nothing was switched"));
+        Assert.That((await cluster.Members[0].Channel.AllAsync()).Kvs, Is.Empty);
+    }
+
     /// <summary>The key of a dead holder must not live for ever.</summary>
     [Test]
     [Category(Tier.Full)]
@@ -170,14 +239,29 @@ public sealed class LiveImportTests
         );
         Assert.That(run.Code, Is.Zero, run.Error);
 
+        Assert.That((await cluster.ImportAsync("--from", etcd.Endpoint)).Error, Does.Contain("--user is for Loom"));
+
+        using WatchedProcess follower = await cluster.FollowAsync("old", home);
         run = await CommandRun.OfAsync(home, ImportCalls.Arguments(cluster, "--from", "old", "--switch"));
         Assert.That(run.Code, Is.Zero, run.Error);
+        Assert.That(await follower.WaitForExitAsync(), Is.Zero, follower.Tail());
         await Assert.CatchAsync<RpcException>(() => cluster.Members[0].Channel.AllAsync());
         await cluster.UntilAsync(async () =>
             (
                 await CommandRun.OfAsync("get", "lock", "--endpoints", cluster.Members[0].Endpoint, "--user", "root:r")
             ).Code == 3
         );
+    }
+
+    private static async Task AddLargeRoleAsync(GrpcChannel store, string name, int permissions)
+    {
+        Auth.AuthClient auth = new(store);
+        await auth.RoleAddAsync(new() { Name = name });
+        for (int i = 0; i < permissions; i++)
+        {
+            Permission one = new() { Key = ByteString.CopyFromUtf8($"{i}".PadRight(60_000, 'k')) };
+            await auth.RoleGrantPermissionAsync(new() { Name = name, Perm = one });
+        }
     }
 
     /// <summary>Until etcd refuses.</summary>

@@ -95,6 +95,29 @@ internal sealed class AccessCommandsTests : WithNode
     }
 
     [Test]
+    public async Task A_password_that_is_given_is_set_or_refused()
+    {
+        await SaysAsync("user add robot --no-password", "OK\n");
+        CommandRun refused = await WithInputAsync("user passwd robot", "secret");
+        Assert.That((refused.Code, refused.Output), Is.EqualTo((ExitCode.Failure, "")));
+        Assert.That(refused.Error, Does.Contain("cannot get one"));
+
+        await SaysAsync("user add root:forgotten", "OK\n");
+        Assert.That((await WithInputAsync("auth enable", "mine")).Error, Does.Contain("has the new password"));
+        await SaysAsync("--user root:mine auth disable", "authentication is disabled\n");
+        Assert.That((await WithInputAsync("auth enable", "")).Error, Does.Contain("is not changed"));
+        await SaysAsync("--user root:mine auth status", "authentication is enabled\n");
+    }
+
+    [Test]
+    public async Task A_grant_that_replaces_another_says_so()
+    {
+        await SaysAsync("role add r", "OK\n");
+        Assert.That((await LoomAsync("role grant r read k")).Error, Is.Empty);
+        Assert.That((await LoomAsync("role grant r write k")).Error, Does.Contain("write replaces read"));
+    }
+
+    [Test]
     public async Task The_verbs_of_etcdctl_work_with_a_warning()
     {
         await SaysAsync("user add get --no-password", "OK\n");

@@ -128,6 +128,7 @@ internal sealed class BackupsCommandsTests
     [TestCase("lst")]
     [TestCase("keys")]
     [TestCase("verify")]
+    [TestCase("prune")]
     public async Task A_command_is_never_taken_for_the_name_of_a_file(string word)
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -70,6 +71,33 @@ internal sealed class CertsCommandTests
         Assert.That(Directory.EnumerateFileSystemEntries(directory), Has.Exactly(1).Items);
     }
 
+    [Test]
+    public async Task An_empty_folder_behind_a_link_is_filled()
+    {
+        string vault = Directory.CreateDirectory(Path.Combine(directory, "vault")).FullName;
+        Directory.CreateSymbolicLink(Path.Combine(directory, "certs"), vault);
+        await SucceedAsync("init a=a.example");
+        Assert.That(
+            Directory.GetFileSystemEntries(vault).Select(Path.GetFileName),
+            Is.EquivalentTo(["a", "root", "ca.crt", "ca.key", "peer-ca.crt", "peer-ca.key"])
+        );
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
+    public async Task A_member_with_a_folder_has_no_open_peer_port_by_mistake()
+    {
+        await SucceedAsync("init a=127.0.0.1");
+        using Process node = CommandRun.Start(
+            "serve",
+            "--name=a",
+            $"--data-dir={At("data")}",
+            $"--certs={At("a")}",
+            "--initial-cluster=a=http://127.0.0.1:1"
+        );
+        Assert.That(await node.StandardError.ReadLineAsync(), Does.Contain("the peer URL http://127.0.0.1:1 is http"));
+    }
+
     [TestCase("--host", "a b", "'a b'")]
     [TestCase("--host", "db.example:2379", "without a port")]
     [TestCase("--days", "0", "1 to 36500")]
@@ -137,7 +165,10 @@ internal sealed class CertsCommandTests
         );
         Assert.That(after.Keys.Where(file => file.EndsWith("ca.key", StringComparison.Ordinal)), Has.Exactly(2).Items);
 
+        // Its keys may have gone to its machine.
+        File.Move(At("b/peer.key"), At("away"));
         await SucceedAsync("renew b=10.0.0.3");
+        File.Move(At("away"), At("b/peer.key"));
         Assert.That(Hosts("b/peer"), Is.EqualTo(new[] { "10.0.0.3" }));
 
         File.Copy(At("peer-ca.key"), At("ca.key"), overwrite: true);

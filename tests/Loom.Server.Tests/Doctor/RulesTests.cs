@@ -82,6 +82,7 @@ internal sealed class RulesTests
         ("enough inodes", p => p["b"].Disk!.FreeInodes = 100, ""),
         ("few inodes", p => p["b"].Disk!.FreeInodes = 99, "Warning disk-low b"),
         ("no inodes", p => p["b"].Disk!.FreeInodes = 0, "Critical disk-full b"),
+        ("import runs", p => p["b"].IsImporting = true, "Warning import-unfinished"),
         ("backups fail", p => p["b"].BackupProblem = "No space.", "Warning backup-fails b"),
         ("file system hangs", p => p["b"].Disk = null, "Warning disk-unreadable b"),
         ("flush at the limit", p => p["b"].FlushMilliseconds = 50, ""),

@@ -27,7 +27,7 @@ internal static class AuthCommands
             AuthUserListResponse all = await session.ReadAuthAsync((auth, call) => auth.UserListAsync(new(), call));
             if (all.Users.Contains(Root))
             {
-                session.Note("note: the user root exists already, and its password is not changed");
+                await KeepRootAsync(session, mayRead: !parsed.GetValue(none));
             }
             else
             {
@@ -46,6 +46,23 @@ internal static class AuthCommands
             await session.WriteAuthAsync((auth, call) => auth.AuthEnableAsync(new(), call));
             return Write(session, isEnabled: true);
         });
+    }
+
+    /// <summary>The operator who gives a password will log in with it. Once users are enabled, a repeat changes nothing.</summary>
+    private static async Task KeepRootAsync(CommandSession session, bool mayRead)
+    {
+        if (
+            mayRead
+            && !(await session.ReadAuthAsync((auth, call) => auth.AuthStatusAsync(new(), call))).Enabled
+            && NewPassword.Piped(session) is { } password
+        )
+        {
+            await session.WriteAuthAsync((auth, call) => auth.SetPasswordAsync(Root, password, call));
+            session.Note("note: the user root exists already, and has the new password now");
+            return;
+        }
+
+        session.Note("note: the user root exists already, and its password is not changed");
     }
 
     /// <summary>A root with neither a password nor a certificate would lock the operator out.</summary>

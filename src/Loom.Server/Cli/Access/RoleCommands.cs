@@ -54,16 +54,23 @@ internal sealed class RoleCommands(CommandLineOptions common)
     {
         Argument<string> access = new("access") { Description = "what the role may do with the keys" };
         access.AcceptOnlyFromAmong(RolePermissions.Accesses);
-        Command command = new("grant", "Let a role read or write a key or a range") { role, access };
+        Command command = new(
+            "grant",
+            "Let a role read or write a key or a range; replaces an earlier grant of the same keys"
+        )
+        {
+            role,
+            access,
+        };
         RangeArguments range = new();
         range.AddTo(command);
-        return common.SetAction(command, (parsed, session) =>
+        return common.SetAction(command, async (parsed, session) =>
         {
             (ByteString key, ByteString end) = range.Read(parsed);
             int kind = Array.IndexOf(RolePermissions.Accesses, parsed.GetValue(access));
             AuthRoleGrantPermissionRequest request = new()
             {
-                Name = parsed.GetValue(role),
+                Name = parsed.GetValue(role)!,
                 Perm = new()
                 {
                     PermType = (Permission.Types.Type)kind,
@@ -71,9 +78,20 @@ internal sealed class RoleCommands(CommandLineOptions common)
                     RangeEnd = end,
                 },
             };
-            return session.ChangeAuthAsync(new("grant", null, request.Name), (auth, call) =>
+            Permission? before = (await RolePermissions.ReadAsync(session, request.Name)).Permissions.FirstOrDefault(
+                one => one.Key == key && one.RangeEnd == end
+            );
+            int code = await session.ChangeAuthAsync(new("grant", null, request.Name), (auth, call) =>
                 auth.RoleGrantPermissionAsync(request, call)
             );
+            if (before is not null && before.PermType != request.Perm.PermType)
+            {
+                session.Note(
+                    $"note: {parsed.GetValue(access)} replaces {RolePermissions.Accesses[(int)before.PermType]} for these keys"
+                );
+            }
+
+            return code;
         });
     }
 

@@ -84,9 +84,9 @@ internal sealed class UserCommands(CommandLineOptions common)
 
     private static Task<int> ChangePasswordAsync(CommandSession session, string name)
     {
-        AuthUserChangePasswordRequest request = new() { Name = name, Password = NewPassword.Read(session, name) };
+        string password = NewPassword.Read(session, name);
         return session.ChangeAuthAsync(new("passwd", name, null), (auth, call) =>
-            auth.UserChangePasswordAsync(request, call)
+            auth.SetPasswordAsync(name, password, call)
         );
     }
 

@@ -68,7 +68,7 @@ internal sealed class CertsCommands(CommandLineOptions common)
             AuthorityFolder.Create(path, holders, time.Read(parsed));
             CertificateTable.Write(session.Data, path);
             session.Note("note: copy each member's folder to its machine, and run there: loom serve --certs FOLDER");
-            session.Note("note: keep ca.key and peer-ca.key safe, and away from the servers");
+            session.Note($"note: keep {path} safe, and away from the servers: it has the keys of the CA");
         });
     }
 
@@ -109,7 +109,7 @@ internal sealed class CertsCommands(CommandLineOptions common)
                 ? [.. given.Select(text => Known(authority, text))]
                 : [.. authority.Names.Select(name => new CertificateHolder(name, []))];
             Extend(session, authority, validity);
-            Array.ForEach(holders, holder => authority.Renew(holder, validity));
+            authority.Renew(holders, validity);
             CertificateTable.Write(session.Data, path, [.. holders.Select(holder => holder.Name)]);
             session.Note("note: copy the new .crt files to their machines; a running member needs no restart");
         });
@@ -176,7 +176,9 @@ internal sealed class CertsCommands(CommandLineOptions common)
         {
             throw CommandException.Failure(
                 $"{path} holds no key of a CA",
-                "name the CA's folder with --dir, or make one: loom certs init NAME=HOST"
+                File.Exists(CertificateFiles.Certificate(path, CertificateFiles.Ca))
+                    ? "put ca.key and peer-ca.key back, or name the CA's folder with --dir"
+                    : "name the CA's folder with --dir, or make one: loom certs init NAME=HOST"
             );
         }
 

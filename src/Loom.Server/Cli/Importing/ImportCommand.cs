@@ -83,8 +83,8 @@ internal static class ImportCommand
         await target.GrantAsync(snapshot.Leases);
         long keys = (await target.StatusAsync()).Keys;
         ImportProof.Require("number of keys", snapshot.Revision, snapshot.LiveKeys, keys);
-        await target.FinishAsync(snapshot.Revision, copy.Users);
-        return ImportOutput.Of(snapshot, snapshot.Revision, keys, snapshot.Leases.Count);
+        await target.FinishAsync(snapshot.Revision, copy.EncodedUsers);
+        return ImportOutput.Of(snapshot, copy.Users, snapshot.Revision, keys, snapshot.Leases.Count);
     }
 
     private static async Task<ImportOutput> FromEtcdAsync(
@@ -107,7 +107,21 @@ internal static class ImportCommand
         using RetryingClient client = new(etcd, session);
         EtcdFence fence = new(client, (await target.StatusAsync()).ClusterId, target.Run);
         LiveImport import = new(new EtcdSource(client, session), fence, target, session);
-        return await (switches ? import.SwitchAsync() : import.FollowAsync());
+        try
+        {
+            return await (switches ? import.SwitchAsync() : import.FollowAsync());
+        }
+        catch (CommandException exception)
+            when (!target.HasBegun
+                && exception.Code is null
+                && exception.Message.Contains("etcdserver: user name is empty", StringComparison.Ordinal)
+            )
+        {
+            throw CommandException.Failure(
+                $"etcd at {connection.Endpoints} asks for a user, and --user is for Loom. Nothing was changed",
+                $"run: loom context add old --endpoints {connection.Endpoints} --user root; then write --from old"
+            );
+        }
     }
 
     private static void Write(DataWriter data, ImportOutput done)

@@ -1,4 +1,5 @@
 using Loom.Server.Cli.Output;
+using Loom.Store.State;
 
 namespace Loom.Server.Cli.Importing;
 
@@ -17,14 +18,14 @@ internal sealed record ImportOutput(
     /// <summary>How long neither etcd nor Loom took writes. Null: the source was a file.</summary>
     public long? PauseMilliseconds { get; init; }
 
-    public static ImportOutput Of(EtcdSnapshot snapshot, long revision, long keys, long leases) =>
+    public static ImportOutput Of(EtcdSnapshot snapshot, AuthState users, long revision, long keys, long leases) =>
         new(
             revision,
             snapshot.Compacted,
             keys,
             leases,
-            snapshot.Users.Users.Count,
-            snapshot.Users.Roles.Count,
+            users.Users.Count,
+            users.Roles.Count,
             snapshot.Revision,
             snapshot.Hash
         );

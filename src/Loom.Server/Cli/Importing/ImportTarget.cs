@@ -21,11 +21,12 @@ internal sealed class ImportTarget(RetryingClient client)
     private Task underWay = Task.CompletedTask;
     private int bytes;
     private int maxBytes;
-    private bool hasBegun;
 
     public RetryingClient Client => client;
 
     public long Run { get; } = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8));
+
+    public bool HasBegun { get; private set; }
 
     /// <summary>The place behind the last record that the cluster has, or that is on its way.</summary>
     public RecordKey Next { get; private set; }
@@ -36,6 +37,17 @@ internal sealed class ImportTarget(RetryingClient client)
     public static bool IsRefusal(CommandException exception) =>
         exception.Code == LoomError.NameOf(LoomErrorCode.ImportRefused);
 
+    public static bool AsksForUser(CommandException exception) =>
+        (
+            (LoomErrorCode[])
+                [
+                    LoomErrorCode.AuthenticationRequired,
+                    LoomErrorCode.AuthenticationFailed,
+                    LoomErrorCode.InvalidToken,
+                    LoomErrorCode.PermissionDenied,
+                ]
+        ).Any(code => exception.Code == LoomError.NameOf(code));
+
     /// <exception cref="TakenOverException">This run has begun, and another one has taken over.</exception>
     public async Task<ImportStatusResponse> StatusAsync()
     {
@@ -44,7 +56,7 @@ internal sealed class ImportTarget(RetryingClient client)
             ImportStatusResponse status = await client.CallAsync(
                 (invoker, call) => new Import.ImportClient(invoker).StatusAsync(new(), call)
             );
-            return !hasBegun || (status.Running && status.Run == Run) ? status : throw new TakenOverException();
+            return !HasBegun || (status.Running && status.Run == Run) ? status : throw new TakenOverException();
         }
         catch (CommandException exception) when (exception.IsUnimplemented)
         {
@@ -59,7 +71,7 @@ internal sealed class ImportTarget(RetryingClient client)
     public async Task<ImportStatusResponse> BeginAsync(ulong source)
     {
         await ApplyAsync(new ImportBegin(Run, source));
-        hasBegun = true;
+        HasBegun = true;
         ImportStatusResponse status = await StatusAsync();
         Next = new(status.Revision, status.NextSub);
         maxBytes = Math.Min(StepBytes, status.MaxStepBytes - FrameBytes);
@@ -170,6 +182,14 @@ internal sealed class ImportTarget(RetryingClient client)
         {
             await StatusAsync();
             throw;
+        }
+        catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.NoSpace))
+        {
+            // The member advises deletes and a compaction, which an import refuses.
+            throw CommandException.Failure(
+                "the cluster has no space for more of etcd's data. What was copied stays",
+                "see loom status; free disk space or run loom config set quota SIZE, and then run the import again"
+            );
         }
     }
 }

@@ -14,28 +14,52 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     /// <summary>Ends only with an exception.</summary>
     public async Task<ImportOutput> FollowAsync()
     {
-        while (true)
+        try
+        {
+            return await CopyAndFollowAsync();
+        }
+        catch (CommandException exception) when (target.HasBegun && ImportTarget.AsksForUser(exception))
+        {
+            // A switch has brought etcd's users, so Loom no longer says which run it serves. The fence does.
+            if (await fence.FindAsync() is [])
+            {
+                throw;
+            }
+
+            throw new TakenOverException();
+        }
+    }
+
+    private async Task<ImportOutput> CopyAndFollowAsync()
+    {
+        for (int tooOld = 0; tooOld < MaxSnapshots; tooOld++)
         {
             if (await CopyAsync() is var (snapshot, _))
             {
+                tooOld = 0;
                 using EtcdFollower follower = new(source, target, snapshot.Revision, session);
                 await follower.FollowAsync();
             }
 
             session.Note("note: etcd has compacted changes that were not copied yet; reading it again");
         }
+
+        throw CommandException.Failure(
+            "the cluster is compacted further than etcd's snapshots are. Was etcd restored meanwhile? Loom stays closed",
+            "stop all members, empty their data directories, and import again"
+        );
     }
 
     public async Task<ImportOutput> SwitchAsync()
     {
         for (int i = 0; i < MaxSnapshots; i++)
         {
-            if (await CopyAsync() is var (snapshot, users))
+            if (await CopyAsync() is var (snapshot, copy))
             {
                 using EtcdFollower follower = new(source, target, snapshot.Revision, session);
                 if (await NearAsync(follower, snapshot) is { } leases)
                 {
-                    return await CutOverAsync(follower, snapshot, leases, users);
+                    return await CutOverAsync(follower, snapshot, leases, copy);
                 }
             }
 
@@ -49,7 +73,7 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
     }
 
     /// <summary>Null: the snapshot is too old.</summary>
-    private async Task<(EtcdSnapshot Snapshot, byte[] Users)?> CopyAsync()
+    private async Task<(EtcdSnapshot Snapshot, SnapshotCopy Copy)?> CopyAsync()
     {
         ulong cluster = (await source.HeaderAsync()).ClusterId;
         SnapshotCopy.RequireTarget(await target.StatusAsync(), cluster);
@@ -58,7 +82,7 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         using SnapshotFile file = await source.DownloadAsync();
         EtcdSnapshot snapshot = file.Read(needsHash: true, session);
         SnapshotCopy copy = new(snapshot, target, session);
-        return await copy.RunAsync(cluster, BegunAsync) ? (snapshot, copy.Users) : null;
+        return await copy.RunAsync(cluster, BegunAsync) ? (snapshot, copy) : null;
 
         async Task BegunAsync()
         {
@@ -102,7 +126,7 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
         EtcdFollower follower,
         EtcdSnapshot snapshot,
         Dictionary<long, long> leases,
-        byte[] users
+        SnapshotCopy copy
     )
     {
         // No client can write now, so a failure must not last.
@@ -139,8 +163,8 @@ internal sealed class LiveImport(EtcdSource source, EtcdFence fence, ImportTarge
             throw;
         }
 
-        await FinishAsync(follower.Revision, users);
-        return ImportOutput.Of(snapshot, follower.Revision, keys, leases.Count) with
+        await FinishAsync(follower.Revision, copy.EncodedUsers);
+        return ImportOutput.Of(snapshot, copy.Users, follower.Revision, keys, leases.Count) with
         {
             PauseMilliseconds = (long)Stopwatch.GetElapsedTime(began).TotalMilliseconds,
         };

@@ -10,8 +10,11 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
 {
     public static readonly TimeSpan RetryFor = TimeSpan.FromMinutes(10);
 
+    /// <summary>Those of the snapshot that come along.</summary>
+    public AuthState Users { get; private set; } = snapshot.Users;
+
     /// <summary>What the last step carries.</summary>
-    public byte[] Users => snapshot.Users is { Users.Count: 0, Roles.Count: 0 } ? [] : snapshot.Users.Encode();
+    public byte[] EncodedUsers => Users is { Users.Count: 0, Roles.Count: 0 } ? [] : Users.Encode();
 
     /// <summary>The cluster must be new, or hold an unfinished import of the same source.</summary>
     public static void RequireTarget(ImportStatusResponse status, ulong source)
@@ -38,6 +41,7 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
     {
         ImportStatusResponse status = await target.StatusAsync();
         RequireTarget(status, source);
+        ChooseUsers(status);
         RequireSpace(status);
         status = await target.BeginAsync(source);
         target.Client.RetryFor = RetryFor;
@@ -62,9 +66,32 @@ internal sealed class SnapshotCopy(EtcdSnapshot snapshot, ImportTarget target, C
         return true;
     }
 
+    private void ChooseUsers(ImportStatusResponse status)
+    {
+        // Every caller of an open etcd could have added a user with the role root.
+        if (status.UsersEnabled && !Users.IsEnabled && EncodedUsers.Length > 0)
+        {
+            session.Note(
+                "note: authentication is enabled in Loom and not in etcd, so etcd's users and roles are left out"
+            );
+            Users = AuthState.Initial;
+        }
+
+        if (
+            Users.IsEnabled
+            && !Users.Users.Any(user => user.IsRoot && (user.HasPassword || user.Name == status.CertifiedUser))
+        )
+        {
+            throw CommandException.Failure(
+                "no user of etcd with the role root has a password, and no certificate names you as one. The import would lock you out. Nothing was changed",
+                "start the members with --client-cert-auth, and call with root's certificate; or give etcd a user with the role root and a password"
+            );
+        }
+    }
+
     private void RequireSpace(ImportStatusResponse status)
     {
-        int largest = Math.Max(snapshot.LargestBytes + ImportedRecord.OverheadBytes, Users.Length);
+        int largest = Math.Max(snapshot.LargestBytes + ImportedRecord.OverheadBytes, EncodedUsers.Length);
         if (largest + ImportTarget.FrameBytes > status.MaxStepBytes)
         {
             throw CommandException.Failure(

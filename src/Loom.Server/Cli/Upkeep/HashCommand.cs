@@ -59,7 +59,13 @@ internal static class HashCommand
         long revision
     )
     {
-        HashOutput none = new(MemberTable.NameOf(member), revision, null, null, "it has no client URL to ask");
+        HashOutput none = new(
+            MemberTable.NameOf(member),
+            revision,
+            null,
+            null,
+            "it cannot be reached: no client URL is known"
+        );
         foreach (string url in urls)
         {
             try
