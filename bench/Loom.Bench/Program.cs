@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Loom.Bench.Baseline;
 using Loom.Bench.Cluster;
+using Loom.Bench.Embedded;
 using Loom.Bench.Fleet;
 using Loom.Bench.Hostile;
 using Loom.Bench.Jobs;
@@ -32,6 +33,8 @@ internal static class Program
         {
             case ["library-node", .. var rest]:
                 return await LibraryNode.RunAsync(rest);
+            case [EmbeddedNode.Role, .. var rest]:
+                return await EmbeddedNode.RunAsync(rest);
             case [JobsNode.Role, .. var rest]:
                 return await JobsNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
@@ -74,6 +77,7 @@ internal static class Program
             Node,
             new Command("micro", "BenchmarkDotNet micro-benchmarks (arguments go to BenchmarkDotNet)"),
             Cluster(commandLine, output, root),
+            EmbeddedRun.Create(commandLine, output, root),
             ImportRun.Create(commandLine, output, root),
             Simple(
                 "kill-test",

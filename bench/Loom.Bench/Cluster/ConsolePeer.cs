@@ -42,6 +42,8 @@ internal abstract class ConsolePeer(string root) : IPeer
 
     public ChildProcess Node(int index) => nodes[index] ?? throw new InvalidOperationException("not started");
 
+    protected string LogOf(int index) => Path.Combine(root, $"n{index + 1}.log");
+
     public async Task StartNodeAsync(int index)
     {
         string directory = Path.Combine(root, "n" + (index + 1).ToString(CultureInfo.InvariantCulture));
@@ -49,7 +51,7 @@ internal abstract class ConsolePeer(string root) : IPeer
         nodes[index]?.Dispose();
         ChildProcess node = ChildProcess.StartSelf(
             NodeArguments(index, ports, directory),
-            Path.Combine(root, $"n{index + 1}.log"),
+            LogOf(index),
             Build
         );
         nodes[index] = node;
