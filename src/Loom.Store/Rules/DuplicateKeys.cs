@@ -1,3 +1,5 @@
+using Loom.Raft.Platform;
+using Loom.Store.Commands;
 using Loom.Store.Model;
 
 namespace Loom.Store.Rules;
@@ -37,9 +39,45 @@ internal sealed class DuplicateKeys
     public static bool Has(Transaction transaction) =>
         (MayMeet(transaction.Success) || MayMeet(transaction.Failure)) && new DuplicateKeys().Find(transaction);
 
-    /// <summary>One operation alone meets nothing, and most transactions have no more.</summary>
-    private static bool MayMeet(IReadOnlyList<Operation> operations) =>
-        operations.Count > 1 || (operations.Count == 1 && operations[0] is NestedOperation);
+    /// <summary>
+    /// False for most lists, without an allocation: nothing is nested, and the keys that are written have different hashes.
+    /// </summary>
+    private static bool MayMeet(IReadOnlyList<Operation> operations)
+    {
+        int count = operations.Count;
+        if (count is < 2 or > CommandLimits.DefaultOperations)
+        {
+            return count > 1 || (count == 1 && operations[0] is NestedOperation);
+        }
+
+        Span<uint> hashes = stackalloc uint[count];
+        int written = 0;
+        for (int i = 0; i < count; i++)
+        {
+            ReadOnlyMemory<byte> key;
+            switch (operations[i])
+            {
+                case RangeOperation:
+                    continue;
+                case PutOperation put:
+                    key = put.Key;
+                    break;
+                case DeleteOperation { Range.IsSingle: true } delete:
+                    key = delete.Range.Start;
+                    break;
+                default:
+                    return true;
+            }
+
+            hashes[written] = Crc32C.Append(Crc32C.Start, key.Span);
+            if (hashes[..written].Contains(hashes[written++]))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private bool Find(Transaction transaction)
     {

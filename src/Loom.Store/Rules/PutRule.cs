@@ -49,7 +49,7 @@ internal static class PutRule
             return false;
         }
 
-        bool exists = state.TryGetHead(put.Key, out KeyHead head);
+        bool exists = state.TryGetHeadToPut(put.Key, out KeyHead head);
         long revision = state.Batch.BeginRevision + 1;
         long version = exists ? head.Version + 1 : 1;
 #if LOOM_MUTATIONS

@@ -74,6 +74,13 @@ internal sealed class StagedView(IKeyIndex index, IRecordReads records, LeaseTab
         return index.TryGetNewest(key.Span, out head) && !head.IsDeleted;
     }
 
+    /// <summary>
+    /// As <see cref="TryGetHead"/>, for a key that the entry is about to put. No entry puts a key twice
+    /// (<see cref="DuplicateKeys"/>), so only a delete can have staged it. Without one, the batch need not be sorted.
+    /// </summary>
+    public bool TryGetHeadToPut(ReadOnlyMemory<byte> key, out KeyHead head) =>
+        Batch.Deletes ? TryGetHead(key, out head) : index.TryGetNewest(key.Span, out head) && !head.IsDeleted;
+
     public KeyValue? Find(ReadOnlyMemory<byte> key, long revision)
     {
         if (revision > 0)

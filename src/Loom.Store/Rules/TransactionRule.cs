@@ -150,8 +150,9 @@ internal static class TransactionRule
         out List<OperationResult> results
     )
     {
-        results = [];
-        foreach (Operation operation in Branch(transaction, path[at++]))
+        IReadOnlyList<Operation> operations = Branch(transaction, path[at++]);
+        results = new(wantsResult ? operations.Count : 0);
+        foreach (Operation operation in operations)
         {
             OperationResult? result = null;
             switch (operation)

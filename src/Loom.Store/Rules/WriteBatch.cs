@@ -46,6 +46,9 @@ internal sealed class WriteBatch
     /// <summary>Null: the import has finished.</summary>
     public ImportState? Import { get; private set; }
 
+    /// <summary>A tombstone is among the changes.</summary>
+    public bool Deletes { get; private set; }
+
     /// <summary>Leases that are granted, renewed or ended. They add no revision.</summary>
     public ReadOnlySpan<LeaseChange> Leases => System.Runtime.InteropServices.CollectionsMarshal.AsSpan(leases);
 
@@ -69,6 +72,7 @@ internal sealed class WriteBatch
         changes.Clear();
         leases.Clear();
         newest = null;
+        Deletes = false;
         CompactTo = null;
         Alarms = null;
         Auth = null;
@@ -155,6 +159,7 @@ internal sealed class WriteBatch
     public void Add(in Change change)
     {
         changes.Add(change);
+        Deletes |= change.IsTombstone;
         if (newest is not null)
         {
             Set(newest, changes.Count - 1);
