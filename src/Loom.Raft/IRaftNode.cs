@@ -13,7 +13,7 @@ namespace Loom.Raft;
 internal interface IRaftNode : IAsyncDisposable
 {
     ValueTask<ProposalResult> ProposeAsync(
-        ReadOnlyMemory<byte> payload,
+        ProposalBody body,
         bool isReserved,
         CancellationToken cancellationToken = default
     );
@@ -22,7 +22,7 @@ internal interface IRaftNode : IAsyncDisposable
     /// Proposes in the session of a client, or opens one: its id is the index of the result (P6). OutcomeLost: the
     /// session has ended. NotApplied speaks only of this call, and not of the client's other attempts.
     /// </summary>
-    ValueTask<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> payload, bool isReserved, ClientProposal client);
+    ValueTask<ProposalResult> ProposeAsync(ProposalBody body, bool isReserved, ClientProposal client);
 
     /// <inheritdoc cref="SessionTable.OwnerOf"/>
     SessionOwner? OwnerOf(long session);

@@ -174,20 +174,15 @@ public sealed class RaftNode : IRaftNode
         ReadOnlyMemory<byte> payload,
         bool isReserved,
         CancellationToken cancellationToken = default
-    ) =>
-        host.IsFormed
-            ? Propose(payload, isReserved, null, cancellationToken)
-            : ProposeOnceFormedAsync(payload, isReserved, null, cancellationToken);
+    ) => ProposeAsync(new ProposalBody(payload.Span), isReserved, null, cancellationToken);
 
     /// <inheritdoc/>
-    ValueTask<ProposalResult> IRaftNode.ProposeAsync(
-        ReadOnlyMemory<byte> payload,
-        bool isReserved,
-        ClientProposal client
-    ) =>
-        host.IsFormed
-            ? Propose(payload, isReserved, client, CancellationToken.None)
-            : ProposeOnceFormedAsync(payload, isReserved, client, CancellationToken.None);
+    ValueTask<ProposalResult> IRaftNode.ProposeAsync(ProposalBody body, bool isReserved, CancellationToken cancellationToken) =>
+        ProposeAsync(body, isReserved, null, cancellationToken);
+
+    /// <inheritdoc/>
+    ValueTask<ProposalResult> IRaftNode.ProposeAsync(ProposalBody body, bool isReserved, ClientProposal client) =>
+        ProposeAsync(body, isReserved, client, CancellationToken.None);
 
     /// <inheritdoc/>
     Sessions.SessionOwner? IRaftNode.OwnerOf(long session) => host.OwnerOf(session);
@@ -327,8 +322,13 @@ public sealed class RaftNode : IRaftNode
         host.Dispose();
     }
 
+    private ValueTask<ProposalResult> ProposeAsync(ProposalBody body, bool isReserved, ClientProposal? client, CancellationToken cancellationToken) =>
+        host.IsFormed
+            ? Propose(body, isReserved, client, cancellationToken)
+            : ProposeOnceFormedAsync(body, isReserved, client, cancellationToken);
+
     private ValueTask<ProposalResult> Propose(
-        ReadOnlyMemory<byte> payload,
+        ProposalBody body,
         bool isReserved,
         ClientProposal? client,
         CancellationToken cancellationToken
@@ -341,7 +341,7 @@ public sealed class RaftNode : IRaftNode
         Call<ProposalResult> call = host.Calls.Proposals.Rent();
         long now = host.Now;
         ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
-        ProposalRequest request = new(payload, now + options.RequestTimeout.Ticks * 100, priority, call)
+        ProposalRequest request = new(body, now + options.RequestTimeout.Ticks * 100, priority, call)
         {
             Began = now,
             Client = client,
@@ -351,7 +351,7 @@ public sealed class RaftNode : IRaftNode
         {
             call.CancelWith(host.Abandoning(new ProposalAbandoned(request), cancellationToken));
         }
-        if (!host.TryWrite(new ProposalRequested(request), payload.Length))
+        if (!host.TryWrite(new ProposalRequested(request), request.Payload.Length))
         {
             call.Fail(host.Refusal());
         }
@@ -367,14 +367,14 @@ public sealed class RaftNode : IRaftNode
         host.IsFormed ? host.ReadBarrier((0, 0), cancellationToken) : ReadBarrierOnceFormedAsync(cancellationToken);
 
     private async ValueTask<ProposalResult> ProposeOnceFormedAsync(
-        ReadOnlyMemory<byte> payload,
+        ProposalBody body,
         bool isReserved,
         ClientProposal? client,
         CancellationToken cancellationToken
     )
     {
         await formation.WaitAsync(cancellationToken).ConfigureAwait(false);
-        return await Propose(payload, isReserved, client, cancellationToken).ConfigureAwait(false);
+        return await Propose(body, isReserved, client, cancellationToken).ConfigureAwait(false);
     }
 
     private async ValueTask<long> ReadBarrierOnceFormedAsync(CancellationToken cancellationToken)

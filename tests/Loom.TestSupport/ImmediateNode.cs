@@ -138,7 +138,7 @@ internal sealed class ImmediateNode : IRaftNode
 
     /// <inheritdoc/>
     public ValueTask<ProposalResult> ProposeAsync(
-        ReadOnlyMemory<byte> payload,
+        Raft.Proposals.ProposalBody body,
         bool isReserved,
         Raft.Proposals.ClientProposal client
     ) => throw new NotSupportedException("This node has no sessions. Give a client a real store.");
@@ -153,6 +153,9 @@ internal sealed class ImmediateNode : IRaftNode
     ) => ProposeAsync(payload, isReserved: false, cancellationToken);
 
     /// <inheritdoc/>
+    public ValueTask<ProposalResult> ProposeAsync(Raft.Proposals.ProposalBody body, bool isReserved, CancellationToken cancellationToken = default) =>
+        ProposeAsync(body.Payload, isReserved, cancellationToken);
+
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,
         bool isReserved,

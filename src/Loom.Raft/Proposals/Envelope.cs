@@ -37,19 +37,21 @@ internal static class Envelope
     /// <summary>True for the kinds whose body is an envelope.</summary>
     public static bool Has(EntryKind kind) => kind is EntryKind.Command or EntryKind.OpenSession;
 
-    public static byte[] Encode(EntryKind kind, ProposalId id, long floor, ReadOnlySpan<byte> payload)
+    public static byte[] Encode(EntryKind kind, ProposalId id, long floor, ReadOnlySpan<byte> payload) =>
+        Seal(kind, id, floor, new ProposalBody(payload));
+
+    /// <summary>Writes the envelope in front of the payload. From now on the bytes must not change.</summary>
+    public static byte[] Seal(EntryKind kind, ProposalId id, long floor, ProposalBody body)
     {
-        byte[] body = GC.AllocateUninitializedArray<byte>(HeaderBytes + payload.Length);
-        Span<byte> span = body.AsSpan();
+        Span<byte> span = body.Bytes;
         BinaryPrimitives.WriteUInt16LittleEndian(span, Magic);
         span[2] = Version;
         span[3] = 0;
         BinaryPrimitives.WriteInt64LittleEndian(span[8..], id.Session);
         BinaryPrimitives.WriteInt64LittleEndian(span[16..], id.Sequence);
         BinaryPrimitives.WriteInt64LittleEndian(span[24..], floor);
-        payload.CopyTo(span[HeaderBytes..]);
         BinaryPrimitives.WriteUInt32LittleEndian(span[4..], Checksum(kind, span));
-        return body;
+        return body.Bytes;
     }
 
     /// <summary>

@@ -27,6 +27,12 @@ internal sealed class ProposalRequest(
     object? caller = null
 )
 {
+    private ProposalBody unsealed;
+
+    /// <summary>The first envelope is written into <paramref name="body"/> itself.</summary>
+    public ProposalRequest(ProposalBody body, long deadline, ProposalPriority priority, object? caller)
+        : this(body.Payload, deadline, priority, caller) => unsealed = body;
+
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
     public long Deadline { get; } = deadline;
@@ -46,6 +52,14 @@ internal sealed class ProposalRequest(
 
     /// <summary>The proposer's record of it, so that abandoning needs no search.</summary>
     internal Pending? Pending { get; set; }
+
+    /// <summary>The body of its entry. For another id it is a copy, because logs may hold the earlier body.</summary>
+    internal byte[] Seal(EntryKind kind, ProposalId id, long floor)
+    {
+        ProposalBody body = unsealed.Bytes is null ? new(Payload.Span) : unsealed;
+        unsealed = default;
+        return Envelope.Seal(kind, id, floor, body);
+    }
 }
 
 /// <summary>How a proposal ended for its caller.</summary>

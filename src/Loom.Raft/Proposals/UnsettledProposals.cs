@@ -62,7 +62,7 @@ internal sealed class UnsettledProposals(
             Request = request,
             IsOfClient = true,
             Id = client.Id,
-            Body = Envelope.Encode(client.Kind, client.Id, client.Floor, request.Payload.Span),
+            Body = request.Seal(client.Kind, client.Id, client.Floor),
         };
         request.Pending = ofClients[client.Id] = pending;
         queue.Hold(pending);
@@ -84,7 +84,7 @@ internal sealed class UnsettledProposals(
             return null;
         }
         pending.Id = new ProposalId(Session, numbered.Add(pending));
-        pending.Body = Envelope.Encode(pending.Kind, pending.Id, numbered.Floor, pending.Payload.Span);
+        pending.Body = pending.Request!.Seal(pending.Kind, pending.Id, numbered.Floor);
         return pending;
     }
 

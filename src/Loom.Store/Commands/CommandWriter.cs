@@ -1,4 +1,5 @@
 using System.Buffers;
+using Loom.Raft.Proposals;
 using MessagePack;
 
 namespace Loom.Store.Commands;
@@ -28,9 +29,24 @@ internal static class CommandWriter
     public const int Format = 1;
     public const int FormatWithCaller = 2;
 
-    public static byte[] Encode(Command command)
+    /// <summary>A thread keeps no larger buffer for its next command.</summary>
+    private const int MaxKeptBytes = 64 << 10;
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? kept;
+
+    public static byte[] Encode(Command command) => Write(command).ToArray();
+
+    public static ProposalBody EncodeBody(Command command) => new(Write(command));
+
+    /// <summary>The bytes are valid until this thread writes another command.</summary>
+    private static ReadOnlySpan<byte> Write(Command command)
     {
-        ArrayBufferWriter<byte> buffer = new(EstimateBytes(command));
+        // Taken away while it is used: a list of operations is the caller's code, and may write, too.
+        ArrayBufferWriter<byte> buffer = kept ?? new();
+        kept = null;
+        buffer.ResetWrittenCount();
+        _ = buffer.GetSpan(EstimateBytes(command));
         MessagePackWriter writer = new(buffer);
         writer.WriteArrayHeader(3);
         writer.Write(command.Caller is null ? Format : FormatWithCaller);
@@ -44,7 +60,8 @@ internal static class CommandWriter
 
         WriteBody(ref writer, command);
         writer.Flush();
-        return buffer.WrittenSpan.ToArray();
+        kept = buffer.Capacity <= MaxKeptBytes ? buffer : null;
+        return buffer.WrittenSpan;
     }
 
     // [ format, kind, body ]: the array's header and the format take a byte each.

@@ -35,7 +35,7 @@ internal sealed class ClientSessions(IRaftNode node, TimeSpan timeout)
         {
             // With the reserve: a client must be able to delete while the queues are full.
             byte[] noMember = new byte[Envelope.OpenSessionPayloadBytes];
-            return (await node.ProposeAsync(noMember, isReserved: true, opening).ConfigureAwait(false)).Index;
+            return (await node.ProposeAsync(new(noMember), isReserved: true, opening).ConfigureAwait(false)).Index;
         }
         catch (RaftException exception)
         {

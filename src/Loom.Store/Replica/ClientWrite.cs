@@ -32,7 +32,7 @@ internal sealed class ClientWrite
     public bool HasNoSession { get; private set; }
 
     /// <exception cref="RaftException">It says what is known of this attempt alone.</exception>
-    public async ValueTask<ProposalResult> ProposeAsync(IRaftNode node, ReadOnlyMemory<byte> payload, bool isReserved)
+    public async ValueTask<ProposalResult> ProposeAsync(IRaftNode node, ProposalBody body, bool isReserved)
     {
         if (node.OwnerOf(place.Id.Session) is null)
         {
@@ -45,7 +45,7 @@ internal sealed class ClientWrite
             // No id is used twice, so the owner cannot change between this check and apply.
             ProposalResult result =
                 node.OwnerOf(place.Id.Session) == owner
-                    ? await node.ProposeAsync(payload, isReserved, place).ConfigureAwait(false)
+                    ? await node.ProposeAsync(body, isReserved, place).ConfigureAwait(false)
                     : throw new RaftException(RaftErrorCode.OutcomeLost, "The session of the client has ended.");
             Settled = result.Outcome;
             return result;

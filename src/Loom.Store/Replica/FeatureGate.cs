@@ -53,7 +53,7 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
 
     /// <summary>Returns once all members can read the command.</summary>
     /// <exception cref="LoomException">OlderMember: one of them cannot. NoQuorum: it is not known.</exception>
-    public ValueTask RequireAsync(byte[] payload, CancellationToken cancellationToken) =>
+    public ValueTask RequireAsync(ReadOnlySpan<byte> payload, CancellationToken cancellationToken) =>
         CommandLevel.Of(payload) is var level && level <= reached
             ? ValueTask.CompletedTask
             : WaitAsync(level, Describe(payload), "split the request", cancellationToken);
@@ -109,7 +109,7 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
     private string[] Names(RaftNodeStatus status, Func<PeerStatus, bool> which) =>
         [.. status.Peers.Where(which).Select(peer => node.Configuration.Find(peer.Id)?.Name ?? $"{peer.Id}")];
 
-    private static string Describe(byte[] payload) =>
+    private static string Describe(ReadOnlySpan<byte> payload) =>
         CommandWriter.KindOf(payload) == CommandKind.LargeTransaction
             ? $"transactions of more than {CommandLimits.DefaultOperations} operations"
         : payload.Length > CommandLevel.FirstPayloadBytes

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Loom.Raft;
 using Loom.Raft.Model;
+using Loom.Raft.Proposals;
 using Loom.Store.Commands;
 using Loom.Store.Diagnostics;
 using Loom.Store.Model;
@@ -262,17 +263,17 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
-        byte[] payload = CommandWriter.Encode(
+        ProposalBody body = CommandWriter.EncodeBody(
             await features.FitAsync(command, cancellationToken).ConfigureAwait(false)
         );
 
         // The limit is for callers. A small one must not keep leases from ending.
-        if (payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)
+        if (body.Payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)
         {
-            throw NodeErrors.TooLarge(payload.Length, Options.MaxRequestBytes);
+            throw NodeErrors.TooLarge(body.Payload.Length, Options.MaxRequestBytes);
         }
 
-        await features.RequireAsync(payload, cancellationToken).ConfigureAwait(false);
+        await features.RequireAsync(body.Payload.Span, cancellationToken).ConfigureAwait(false);
 
         using Activity? activity = StoreMetrics.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
@@ -282,13 +283,13 @@ internal sealed partial class StoreReplica
         {
             bool isReserved = SpaceCost.Of(command) == 0;
             response = write is null
-                ? await node.ProposeAsync(payload, isReserved, cancellationToken).ConfigureAwait(false)
-                : await write.ProposeAsync(node, payload, isReserved).ConfigureAwait(false);
+                ? await node.ProposeAsync(body, isReserved, cancellationToken).ConfigureAwait(false)
+                : await write.ProposeAsync(node, body, isReserved).ConfigureAwait(false);
         }
         catch (RaftException exception)
         {
             metrics?.Failed(exception.Outcome);
-            Observer?.Failed(command, payload.Length, exception, activity);
+            Observer?.Failed(command, body.Payload.Length, exception, activity);
             _ = activity?.SetStatus(ActivityStatusCode.Error, exception.Message);
             throw NodeErrors.Translate(exception, isWrite: true, cancellationToken);
         }
@@ -298,7 +299,7 @@ internal sealed partial class StoreReplica
             metrics!.Written(time.GetElapsedTime(began));
         }
 
-        Observer?.Written(command, payload.Length, response, activity);
+        Observer?.Written(command, body.Payload.Length, response, activity);
         return response.Outcome.Code == 0 ? response : throw Refusals.ToException((LoomErrorCode)response.Outcome.Code);
     }
 

@@ -40,11 +40,12 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
     }
 
     public ValueTask<ProposalResult> ProposeAsync(
-        ReadOnlyMemory<byte> payload,
+        ProposalBody body,
         bool isReserved,
         CancellationToken cancellationToken = default
     )
     {
+        ReadOnlyMemory<byte> payload = body.Payload;
         ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
 
         // A renewal never leaves its thread: the next one would queue behind it, while the clock moves on.
@@ -58,10 +59,10 @@ internal sealed class MemoryNode(SteppedMember member, ConsensusLoop loop, Write
             : new(writes.Send(() => RunIfAlive(() => Write(payload, priority))));
     }
 
-    public ValueTask<ProposalResult> ProposeAsync(ReadOnlyMemory<byte> payload, bool isReserved, ClientProposal client)
+    public ValueTask<ProposalResult> ProposeAsync(ProposalBody body, bool isReserved, ClientProposal client)
     {
         ProposalPriority priority = isReserved ? ProposalPriority.Reserved : ProposalPriority.Normal;
-        return CallAsync(() => loop.Propose(member, payload, priority, client), CancellationToken.None);
+        return CallAsync(() => loop.Propose(member, body.Payload, priority, client), CancellationToken.None);
     }
 
     public Raft.Sessions.SessionOwner? OwnerOf(long session) => member.Sessions.OwnerOf(session);
