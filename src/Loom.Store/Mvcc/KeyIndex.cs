@@ -28,7 +28,7 @@ internal sealed partial class KeyIndex : IKeyIndex
     private readonly KeyIndexReaders readers = new();
     private KeyRoot root = new(new KeyLeaf(0), 1, 0);
 
-    public long LiveKeys => Volatile.Read(ref root).Top.Live;
+    public long LiveKeys => Volatile.Read(ref root).Live;
 
     /// <summary>Bytes of the slabs, free blocks included; nodes (about 8 per key) are not.</summary>
     public long SlabBytes => entries.Bytes + keys.Bytes + histories.Bytes;

@@ -189,15 +189,15 @@ internal sealed partial class KeyIndex
             second = branch.Children[left + 1]!;
         if (first is KeyLeaf leaf)
         {
-            KeyLeaf target = leaf.Own(building);
-            ((KeyLeaf)second).Own(building).MoveTo(target, 0);
+            KeyLeaf target = leaf.Own(building, leaves);
+            ((KeyLeaf)second).Own(building, leaves).MoveTo(target, 0);
             Sum(target);
             branch.Children[left] = target;
         }
         else
         {
-            KeyBranch target = ((KeyBranch)first).Own(building);
-            ((KeyBranch)second).Own(building).MoveTo(target, 0);
+            KeyBranch target = ((KeyBranch)first).Own(building, branches);
+            ((KeyBranch)second).Own(building, branches).MoveTo(target, 0);
             target.Discriminate(keys);
             Sum(target);
             branch.Children[left] = target;

@@ -7,7 +7,7 @@ namespace Loom.Store.Mvcc;
 
 /// <summary>
 /// A node of the tree. Nodes of the generation under construction belong to the writer and change in place; a published
-/// one never changes again.
+/// one never changes while a reader can reach it.
 /// Invariant: a writer's node is reachable only through writer's nodes.
 /// </summary>
 internal abstract class KeyNode(long generation)
@@ -16,7 +16,7 @@ internal abstract class KeyNode(long generation)
     public const int Width = 64;
 
     /// <summary>The generation that made it.</summary>
-    public readonly long Generation = generation;
+    public long Generation = generation;
 
     /// <summary>Entries or children in use.</summary>
     public int Count;
@@ -26,6 +26,9 @@ internal abstract class KeyNode(long generation)
 
     /// <summary>Keys below that hold older changes or a tombstone: lets compaction skip whole subtrees.</summary>
     public int Histories;
+
+    protected void CopyCountsTo(KeyNode copy, long generation) =>
+        (copy.Generation, copy.Count, copy.Live, copy.Histories) = (generation, Count, Live, Histories);
 }
 
 /// <summary>64 numbers of entries.</summary>
@@ -81,19 +84,15 @@ internal sealed class KeyLeaf(long generation) : KeyNode(generation)
             .Equals(Vector512.LoadUnsafe(ref Unsafe.As<Fingerprints, byte>(ref Prints)), Vector512.Create(print))
             .ExtractMostSignificantBits();
 
-    public KeyLeaf Own(long generation)
+    public KeyLeaf Own(long generation, KeyNodePool<KeyLeaf> pool)
     {
         if (Generation == generation)
         {
             return this;
         }
 
-        KeyLeaf copy = new(generation)
-        {
-            Count = Count,
-            Live = Live,
-            Histories = Histories,
-        };
+        KeyLeaf copy = pool.Exchange(this, generation) ?? new(generation);
+        CopyCountsTo(copy, generation);
         copy.Prints = Prints;
         ((ReadOnlySpan<int>)Entries)[..Count].CopyTo(copy.Entries);
         return copy;
@@ -180,20 +179,17 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
         }
     }
 
-    public KeyBranch Own(long generation)
+    public KeyBranch Own(long generation, KeyNodePool<KeyBranch> pool)
     {
         if (Generation == generation)
         {
             return this;
         }
 
-        KeyBranch copy = new(generation)
-        {
-            Count = Count,
-            Live = Live,
-            Histories = Histories,
-            CommonBytes = CommonBytes,
-        };
+        KeyBranch copy = pool.Exchange(this, generation) ?? new(generation);
+        ((Span<KeyNode?>)copy.Children)[Count..].Clear();
+        CopyCountsTo(copy, generation);
+        copy.CommonBytes = CommonBytes;
         ((ReadOnlySpan<ulong>)Discriminators)[..Count].CopyTo(copy.Discriminators);
         ((ReadOnlySpan<ulong>)FirstKeys)[..Count].CopyTo(copy.FirstKeys);
         ((ReadOnlySpan<KeyNode?>)Children)[..Count].CopyTo(copy.Children);
@@ -232,4 +228,8 @@ internal sealed class KeyBranch(long generation) : KeyNode(generation)
 }
 
 /// <summary>What readers see: a tree that never changes.</summary>
-internal sealed record KeyRoot(KeyNode Top, long Generation, long NewestMain);
+internal sealed record KeyRoot(KeyNode Top, long Generation, long NewestMain)
+{
+    /// <summary>A copy, for a reader that has not announced itself: the top node may be reused meanwhile.</summary>
+    public int Live { get; } = Top.Live;
+}

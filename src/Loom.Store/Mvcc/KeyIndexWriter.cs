@@ -16,6 +16,10 @@ internal sealed partial class KeyIndex
     private readonly List<RetiredBlock> left = [];
     private readonly Queue<(long Generation, ulong Key)> retiredKeys = new();
 
+    // 1.5 MiB and 0.8 MiB at most.
+    private readonly KeyNodePool<KeyLeaf> leaves = new(4096);
+    private readonly KeyNodePool<KeyBranch> branches = new(512);
+
     private KeyNode top = new KeyLeaf(0);
     private long building = 2;
     private RecordKey newest = new(0, -1);
@@ -184,11 +188,11 @@ internal sealed partial class KeyIndex
             return;
         }
 
-        pathLeaf = pathLeaf.Own(building);
+        pathLeaf = pathLeaf.Own(building, leaves);
         KeyNode child = pathLeaf;
         for (int level = pathDepth - 1; level >= 0; level--)
         {
-            KeyBranch branch = pathBranches[level].Own(building);
+            KeyBranch branch = pathBranches[level].Own(building, branches);
             branch.Children[pathChildren[level]] = child;
             pathBranches[level] = branch;
             child = branch;
@@ -332,12 +336,14 @@ internal sealed partial class KeyIndex
     /// </summary>
     private void Reclaim()
     {
-        if (Retired == 0)
+        if (Retired == 0 && !leaves.HasRetired)
         {
             return;
         }
 
         long oldest = readers.Oldest(root.Generation);
+        leaves.Reclaim(oldest);
+        branches.Reclaim(oldest);
         while (retiredEntries.TryPeek(out (long Generation, int Entry) entry) && entry.Generation <= oldest)
         {
             entries.Free(retiredEntries.Dequeue().Entry);

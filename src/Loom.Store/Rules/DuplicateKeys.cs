@@ -69,11 +69,13 @@ internal sealed class DuplicateKeys
                     return true;
             }
 
-            hashes[written] = Crc32C.Append(Crc32C.Start, key.Span);
-            if (hashes[..written].Contains(hashes[written++]))
+            uint hash = Crc32C.Append(Crc32C.Start, key.Span);
+            if (hashes[..written].Contains(hash))
             {
                 return true;
             }
+
+            hashes[written++] = hash;
         }
 
         return false;
