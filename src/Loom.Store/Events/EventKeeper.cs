@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -11,7 +12,7 @@ namespace Loom.Store.Events;
 /// </summary>
 internal sealed class EventKeeper : IAsyncDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private const long PauseNanoseconds = 200_000_000;
 
     // How long closing waits for the last write. After that the member closes without it.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -21,7 +22,9 @@ internal sealed class EventKeeper : IAsyncDisposable
     private readonly JournalFile file;
     private readonly ILogger log;
     private readonly StatusChanges changes;
-    private readonly TaskCompletionSource stopping = new();
+
+    // A wait for a task would spin and yield first, five times a second.
+    private readonly Signal stopping = new();
     private readonly Task running;
     private volatile bool isAbandoned;
     private bool hasComplained;
@@ -77,7 +80,7 @@ internal sealed class EventKeeper : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Cluster.Dispose();
-        stopping.TrySetResult();
+        stopping.Set();
         await running.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         isAbandoned = true;
     }
@@ -111,7 +114,7 @@ internal sealed class EventKeeper : IAsyncDisposable
     {
         using (file)
         {
-            while (!stopping.Task.Wait(Pause))
+            while (!stopping.Wait(PauseNanoseconds))
             {
                 changes.Tick(node.Status, node.Configuration);
                 Save();
