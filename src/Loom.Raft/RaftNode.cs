@@ -177,8 +177,11 @@ public sealed class RaftNode : IRaftNode
     ) => ProposeAsync(new ProposalBody(payload.Span), isReserved, null, cancellationToken);
 
     /// <inheritdoc/>
-    ValueTask<ProposalResult> IRaftNode.ProposeAsync(ProposalBody body, bool isReserved, CancellationToken cancellationToken) =>
-        ProposeAsync(body, isReserved, null, cancellationToken);
+    ValueTask<ProposalResult> IRaftNode.ProposeAsync(
+        ProposalBody body,
+        bool isReserved,
+        CancellationToken cancellationToken
+    ) => ProposeAsync(body, isReserved, null, cancellationToken);
 
     /// <inheritdoc/>
     ValueTask<ProposalResult> IRaftNode.ProposeAsync(ProposalBody body, bool isReserved, ClientProposal client) =>
@@ -322,7 +325,12 @@ public sealed class RaftNode : IRaftNode
         host.Dispose();
     }
 
-    private ValueTask<ProposalResult> ProposeAsync(ProposalBody body, bool isReserved, ClientProposal? client, CancellationToken cancellationToken) =>
+    private ValueTask<ProposalResult> ProposeAsync(
+        ProposalBody body,
+        bool isReserved,
+        ClientProposal? client,
+        CancellationToken cancellationToken
+    ) =>
         host.IsFormed
             ? Propose(body, isReserved, client, cancellationToken)
             : ProposeOnceFormedAsync(body, isReserved, client, cancellationToken);

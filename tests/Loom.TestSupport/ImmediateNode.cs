@@ -153,8 +153,11 @@ internal sealed class ImmediateNode : IRaftNode
     ) => ProposeAsync(payload, isReserved: false, cancellationToken);
 
     /// <inheritdoc/>
-    public ValueTask<ProposalResult> ProposeAsync(Raft.Proposals.ProposalBody body, bool isReserved, CancellationToken cancellationToken = default) =>
-        ProposeAsync(body.Payload, isReserved, cancellationToken);
+    public ValueTask<ProposalResult> ProposeAsync(
+        Raft.Proposals.ProposalBody body,
+        bool isReserved,
+        CancellationToken cancellationToken = default
+    ) => ProposeAsync(body.Payload, isReserved, cancellationToken);
 
     public ValueTask<ProposalResult> ProposeAsync(
         ReadOnlyMemory<byte> payload,

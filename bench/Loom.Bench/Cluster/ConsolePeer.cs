@@ -49,11 +49,7 @@ internal abstract class ConsolePeer(string root) : IPeer
         string directory = Path.Combine(root, "n" + (index + 1).ToString(CultureInfo.InvariantCulture));
         Directory.CreateDirectory(directory);
         nodes[index]?.Dispose();
-        ChildProcess node = ChildProcess.StartSelf(
-            NodeArguments(index, ports, directory),
-            LogOf(index),
-            Build
-        );
+        ChildProcess node = ChildProcess.StartSelf(NodeArguments(index, ports, directory), LogOf(index), Build);
         nodes[index] = node;
         string? line = await node.Output.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
         if (line != "started")

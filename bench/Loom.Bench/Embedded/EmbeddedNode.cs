@@ -19,7 +19,10 @@ internal sealed class EmbeddedNode(ILoomReplica store)
 
     private const int Gets = 500_000;
 
-    private readonly byte[][] keys = [.. Enumerable.Range(0, Keys).Select(k => Encoding.ASCII.GetBytes($"key-{k:D11}"))];
+    private readonly byte[][] keys =
+    [
+        .. Enumerable.Range(0, Keys).Select(k => Encoding.ASCII.GetBytes($"key-{k:D11}")),
+    ];
     private readonly byte[] value = new byte[ValueBytes];
 
     public static async Task<int> RunAsync(string[] args)
@@ -55,10 +58,8 @@ internal sealed class EmbeddedNode(ILoomReplica store)
 
     private async Task<int> FillAsync()
     {
-        await Parallel.ForEachAsync(
-            keys,
-            new ParallelOptions { MaxDegreeOfParallelism = 256 },
-            async (key, token) => await store.PutAsync(key, value, cancellationToken: token)
+        await Parallel.ForEachAsync(keys, new ParallelOptions { MaxDegreeOfParallelism = 256 }, async (key, token) =>
+            await store.PutAsync(key, value, cancellationToken: token)
         );
         return keys.Length;
     }

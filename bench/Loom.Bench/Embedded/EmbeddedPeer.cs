@@ -17,7 +17,8 @@ internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
 
     public async Task<double> NumberAsync(int node, string question) =>
         double.Parse(
-            await AskAsync(node, question) ?? throw new InvalidOperationException($"a node has ended: {File.ReadAllText(LogOf(node))}"),
+            await AskAsync(node, question)
+                ?? throw new InvalidOperationException($"a node has ended: {File.ReadAllText(LogOf(node))}"),
             CultureInfo.InvariantCulture
         );
 
@@ -29,7 +30,8 @@ internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
         long began = Stopwatch.GetTimestamp();
         double[] counts = await Task.WhenAll(
             nodes.Select(
-                (node, i) => NumberAsync(node, $"put {(callers + i) / nodes.Length} {batch} {(int)time.TotalMilliseconds}")
+                (node, i) =>
+                    NumberAsync(node, $"put {(callers + i) / nodes.Length} {batch} {(int)time.TotalMilliseconds}")
             )
         );
         double puts = counts.Sum();

@@ -36,7 +36,12 @@ internal sealed class EmbeddedRun(TimeSpan cell)
         command.SetAction((parsed, token) => Program.WithRootAsync(parsed.GetValue(root)!, async directory =>
                 {
                     EmbeddedRun run = new(TimeSpan.FromSeconds(parsed.GetValue(seconds)));
-                    string table = await run.RunAsync(parsed.GetValue(before)!, parsed.GetValue(rounds), directory, token);
+                    string table = await run.RunAsync(
+                        parsed.GetValue(before)!,
+                        parsed.GetValue(rounds),
+                        directory,
+                        token
+                    );
                     string page = string.Create(
                         CultureInfo.InvariantCulture,
                         $"`{commandLine}`\n\nCommit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Three processes, {EmbeddedNode.Keys:N0} keys, values of {EmbeddedNode.ValueBytes} B. Medians of interleaved rounds, and their ratio to the first build.\n\n{table}"
@@ -129,7 +134,10 @@ internal sealed class EmbeddedRun(TimeSpan cell)
 
     private async Task PutAsync(string name, EmbeddedPeer peer)
     {
-        foreach ((string what, int callers, int batch) in ((string, int, int)[])[("256 callers", 256, 1), ("1,024 callers", 1024, 1), ("transactions of 100", 24, 100)])
+        foreach (
+            (string what, int callers, int batch) in ((string, int, int)[])
+                [("256 callers", 256, 1), ("1,024 callers", 1024, 1), ("transactions of 100", 24, 100)]
+        )
         {
             PutCost cost = await peer.PutAsync(All, callers, batch, cell);
             Add($"puts a second, {what}", name, cost.PerSecond);
@@ -154,7 +162,9 @@ internal sealed class EmbeddedRun(TimeSpan cell)
 
     private string Table(string[] builds)
     {
-        StringBuilder table = new($"| what | {string.Join(" | ", builds)} |\n|---|{string.Concat(builds.Select(_ => "---|"))}\n");
+        StringBuilder table = new(
+            $"| what | {string.Join(" | ", builds)} |\n|---|{string.Concat(builds.Select(_ => "---|"))}\n"
+        );
         foreach ((string row, Dictionary<string, List<double>> figures) in rows)
         {
             double[] medians = [.. builds.Select(build => figures[build].Order().ElementAt(figures[build].Count / 2))];
