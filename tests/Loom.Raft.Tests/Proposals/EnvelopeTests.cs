@@ -17,6 +17,20 @@ public sealed class EnvelopeTests
     }
 
     [Test]
+    public void A_request_under_a_second_id_leaves_its_first_body_as_it_was()
+    {
+        ProposalBody body = new("abc"u8);
+        ProposalRequest request = new(body, 0, ProposalPriority.Normal, null);
+
+        byte[] first = request.Seal(EntryKind.Command, new ProposalId(1, 2), 2);
+        byte[] second = request.Seal(EntryKind.Command, new ProposalId(9, 1), 1);
+
+        Assert.That(first, Is.SameAs(body.Bytes));
+        Assert.That(first, Is.EqualTo(Envelope.Encode(EntryKind.Command, new ProposalId(1, 2), 2, "abc"u8)));
+        Assert.That(second, Is.EqualTo(Envelope.Encode(EntryKind.Command, new ProposalId(9, 1), 1, "abc"u8)));
+    }
+
+    [Test]
     public void Its_bytes_do_not_change_between_versions()
     {
         byte[] body = Envelope.Encode(EntryKind.Command, new ProposalId(1, 2), 3, "abc"u8);
