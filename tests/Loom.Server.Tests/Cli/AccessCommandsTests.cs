@@ -95,17 +95,16 @@ internal sealed class AccessCommandsTests : WithNode
     }
 
     [Test]
-    public async Task A_password_that_is_given_is_set_or_refused()
+    public async Task A_password_that_is_not_set_is_never_passed_over_in_silence()
     {
         await SaysAsync("user add robot --no-password", "OK\n");
         CommandRun refused = await WithInputAsync("user passwd robot", "secret");
         Assert.That((refused.Code, refused.Output), Is.EqualTo((ExitCode.Failure, "")));
         Assert.That(refused.Error, Does.Contain("cannot get one"));
 
-        await SaysAsync("user add root:forgotten", "OK\n");
-        Assert.That((await WithInputAsync("auth enable", "mine")).Error, Does.Contain("has the new password"));
-        await SaysAsync("--user root:mine auth disable", "authentication is disabled\n");
-        Assert.That((await WithInputAsync("auth enable", "")).Error, Does.Contain("is not changed"));
+        // The line on standard input may be the next command of a script.
+        await SaysAsync("user add root:mine", "OK\n");
+        Assert.That((await WithInputAsync("auth enable -q", "echo done")).Error, Does.Contain("is not changed"));
         await SaysAsync("--user root:mine auth status", "authentication is enabled\n");
     }
 

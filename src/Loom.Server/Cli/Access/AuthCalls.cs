@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Client.Translation;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Access;
@@ -32,17 +31,6 @@ internal static class AuthCalls
         session.Data.LineOrJson("OK", change);
         return ExitCode.Ok;
     }
-
-    public static AsyncUnaryCall<AuthUserChangePasswordResponse> SetPasswordAsync(
-        this Auth.AuthClient auth,
-        string name,
-        string password,
-        CallOptions call
-    ) =>
-        auth.UserChangePasswordAsync(
-            new() { Name = name, Password = password },
-            call.WithHeaders([new(CallMetadata.RequirePassword, "true")])
-        );
 
     /// <summary>Without a password, only a client certificate names the user.</summary>
     public static AuthUserAddRequest NewUser(string name, string? password) =>

@@ -21,13 +21,22 @@ internal static class AuthCommands
     private static Command Enable(CommandLineOptions common)
     {
         Option<bool> none = new("--no-password") { Description = "only a client certificate names a new root" };
-        Command command = new("enable", "Refuse calls without a user; adds the user root if there is none") { none };
+        Command command = new(
+            "enable",
+            "Refuse calls without a user; adds the user root if there is none, and else keeps its password"
+        )
+        {
+            none,
+        };
         return common.SetAction(command, async (parsed, session) =>
         {
             AuthUserListResponse all = await session.ReadAuthAsync((auth, call) => auth.UserListAsync(new(), call));
             if (all.Users.Contains(Root))
             {
-                await KeepRootAsync(session, mayRead: !parsed.GetValue(none));
+                // Also with --quiet. Standard input is not read: it may be the rest of a script, or never end.
+                await session.Context.Error.WriteLineAsync(
+                    "warning: the user root exists already, and its password is not changed"
+                );
             }
             else
             {
@@ -46,23 +55,6 @@ internal static class AuthCommands
             await session.WriteAuthAsync((auth, call) => auth.AuthEnableAsync(new(), call));
             return Write(session, isEnabled: true);
         });
-    }
-
-    /// <summary>The operator who gives a password will log in with it. Once users are enabled, a repeat changes nothing.</summary>
-    private static async Task KeepRootAsync(CommandSession session, bool mayRead)
-    {
-        if (
-            mayRead
-            && !(await session.ReadAuthAsync((auth, call) => auth.AuthStatusAsync(new(), call))).Enabled
-            && NewPassword.Piped(session) is { } password
-        )
-        {
-            await session.WriteAuthAsync((auth, call) => auth.SetPasswordAsync(Root, password, call));
-            session.Note("note: the user root exists already, and has the new password now");
-            return;
-        }
-
-        session.Note("note: the user root exists already, and its password is not changed");
     }
 
     /// <summary>A root with neither a password nor a certificate would lock the operator out.</summary>

@@ -25,10 +25,6 @@ internal static class NewPassword
             : throw CommandException.Usage("the two passwords differ, and nothing was changed", "try again");
     }
 
-    /// <summary>The one line of standard input. Null: that is a terminal, or empty.</summary>
-    public static string? Piped(CommandSession session) =>
-        session.Context.IsInputRedirected && OnlyLine(session.Context.Input) is { Length: > 0 } line ? line : null;
-
     public static string Checked(string password, string user) =>
         password.Length > 0
             ? password

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Translation;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Access;
@@ -86,7 +87,10 @@ internal sealed class UserCommands(CommandLineOptions common)
     {
         string password = NewPassword.Read(session, name);
         return session.ChangeAuthAsync(new("passwd", name, null), (auth, call) =>
-            auth.SetPasswordAsync(name, password, call)
+            auth.UserChangePasswordAsync(
+                new() { Name = name, Password = password },
+                call.WithHeaders([new(CallMetadata.RequirePassword, "true")])
+            )
         );
     }
 
