@@ -11,7 +11,7 @@ namespace Loom.Bench.Cluster;
 /// </summary>
 internal static class ClusterRun
 {
-    private const string Baseline = "etcd 3.4 gRPC";
+    private static string Baseline => EtcdPeer.Title;
 
     public sealed record Options(
         Cell[] Cells,

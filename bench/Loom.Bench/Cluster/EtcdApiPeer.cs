@@ -16,6 +16,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
 {
     private readonly List<ChildProcess> nodes = [];
     private readonly List<Http2Connection> connections = [];
+    private GrpcChannel[] stock = [];
     private long[] leases = [];
     private int[] clientPorts = [];
     private int[] peerPorts = [];
@@ -56,7 +57,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
     } = [];
 
     public bool Supports(string operation) =>
-        operation is "put" or "get" or "sget" or "range" or "page" or "cas" or "renew";
+        operation is "put" or "get" or "sget" or "range" or "page" or "cas" or "renew" or StockLoad.Put or StockLoad.Get;
 
     protected abstract (string File, IEnumerable<string> Arguments) Command(
         int index,
@@ -207,6 +208,12 @@ internal abstract class EtcdApiPeer(string root) : IPeer
 
     public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)
     {
+        if (spec.Operation is StockLoad.Put or StockLoad.Get)
+        {
+            stock = stock.Length > 0 ? stock : [.. (Entrances ?? [0, 1, 2]).Select(i => Open(Endpoints[i]))];
+            return (await StockLoad.RunAsync(stock, spec, cancellationToken)).ToResult(Name, spec);
+        }
+
         if (spec.Operation == "renew" && leases.Length == 0)
         {
             leases = await GrantAsync(cancellationToken);
@@ -265,6 +272,8 @@ internal abstract class EtcdApiPeer(string root) : IPeer
     {
         connections.ForEach(connection => connection.Dispose());
         connections.Clear();
+        Array.ForEach(stock, channel => channel.Dispose());
+        stock = [];
     }
 
     private async Task<long[]> GrantAsync(CancellationToken cancellationToken)

@@ -1,13 +1,13 @@
 namespace Loom.Bench.Cluster;
 
-/// <summary>etcd from Debian's etcd-server, with its default settings.</summary>
+/// <summary>etcd with its default settings.</summary>
 internal sealed class EtcdPeer(string root) : EtcdApiPeer(root)
 {
-    /// <summary>The etcd that runs.</summary>
-    public string Program { get; init; } = "etcd";
+    /// <summary>The newest one that is here: that of <c>.ci/programs</c>, or else the one on the PATH.</summary>
+    public static string Program { get; } = UnpackedProgram.TryFind("etcd") ?? "etcd";
 
     /// <summary>What tables call it.</summary>
-    public string Title { get; init; } = "etcd 3.4 gRPC";
+    public static string Title => $"etcd {PeerVersion.Of(Program, "--version")}";
 
     public override string Name => Title;
 

@@ -13,9 +13,12 @@ internal static class Goals
 
     private static readonly (string Operation, string Name, (int Clients, double Least)[] Ratios)[] Ratios =
     [
-        ("put", "put", [(1, 2), (32, 3), (256, 3)]),
-        ("get", "linearizable get", [(1, 3), (32, 5), (256, 5)]),
-        ("cas", "compare-and-set", [(32, 5), (256, 8)]),
+        ("put", "put", [(1, 1.6), (32, 3), (256, 3.5)]),
+        ("get", "linearizable get", [(1, 2.2), (32, 4), (256, 4)]),
+        ("cas", "compare-and-set", [(32, 3), (256, 4)]),
+        ("page", "a page of 100 keys", [(32, 3)]),
+        (StockLoad.Put, "put with a stock gRPC client", [(1, 1), (32, 1), (256, 1)]),
+        (StockLoad.Get, "get with a stock gRPC client", [(1, 1), (32, 1), (256, 1)]),
         ("renew", "renewals of leases on 32 streams", [(32, 1.2), (1024, 5)]),
     ];
 

@@ -5,7 +5,7 @@ using Loom.Bench.Cluster;
 namespace Loom.Bench.Kubernetes;
 
 /// <summary>
-/// A real kube-apiserver on etcd 3.5 and on Loom, in turn: what creating objects costs the store, and how soon an API
+/// A real kube-apiserver on etcd and on Loom, in turn: what creating objects costs the store, and how soon an API
 /// server is ready with them after <c>kill -9</c>.
 /// </summary>
 internal static class KubernetesRun
@@ -21,11 +21,7 @@ internal static class KubernetesRun
         CancellationToken token
     )
     {
-        await using EtcdPeer etcd = new(Path.Combine(root, "etcd"))
-        {
-            Program = UnpackedProgram.Find("etcd"),
-            Title = "etcd 3.5",
-        };
+        await using EtcdPeer etcd = new(Path.Combine(root, "etcd"));
         await using LoomNodePeer loom = new(Path.Combine(root, "loom")) { Title = "Loom" };
         using ControlPlane onEtcd = new(etcd, Path.Combine(root, "on-etcd")),
             onLoom = new(loom, Path.Combine(root, "on-loom"));

@@ -14,7 +14,7 @@ internal sealed class GrowingCluster(bool isLoom, string root) : IDisposable
     private readonly int[] peerPorts = Ports.Free(5);
     private readonly Dictionary<int, ChildProcess> nodes = [];
 
-    public string Name => isLoom ? "Loom" : "etcd 3.4";
+    public string Name => isLoom ? "Loom" : EtcdPeer.Title;
 
     /// <summary>The first member, which stays to the end.</summary>
     public string Endpoint => $"http://127.0.0.1:{clientPorts[0]}";
@@ -48,7 +48,7 @@ internal sealed class GrowingCluster(bool isLoom, string root) : IDisposable
             Start(member, list, "existing");
             if (!isLoom)
             {
-                // etcd 3.4 takes one learner at a time.
+                // etcd takes one learner at a time.
                 await UntilAsync(() => IsVoter(member) || Promoted(member), token);
             }
         }
@@ -110,7 +110,7 @@ internal sealed class GrowingCluster(bool isLoom, string root) : IDisposable
         string log = Path.Combine(root, $"n{member}.log");
         (string file, IEnumerable<string> all) = isLoom
             ? NodeBuild.Command(NodeBuild.Program, ["serve", .. arguments])
-            : ("etcd", arguments);
+            : (EtcdPeer.Program, arguments);
         nodes[member] = ChildProcess.Start(file, all, log);
     }
 

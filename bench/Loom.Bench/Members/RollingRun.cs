@@ -47,7 +47,7 @@ internal static class RollingRun
     private static (string Name, EtcdApiPeer Peer) Create(string kind, string root) =>
         kind switch
         {
-            "etcd" => ("etcd 3.4, 3 members", new EtcdPeer(root)),
+            "etcd" => ($"{EtcdPeer.Title}, 3 members", new EtcdPeer(root)),
             "loom" => ("Loom, 3 members", new LoomNodePeer(root)),
             "standbys" => ("Loom, 3 voters and 3 standbys", new LoomNodePeer(root) { Standbys = 3 }),
             "wan" => ("Loom, 3 members 20 ms apart", new LoomNodePeer(root, [20, 20, 20])),

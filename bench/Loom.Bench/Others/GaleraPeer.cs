@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Text;
+using Loom.Bench.Cluster;
 
 namespace Loom.Bench.Others;
 
@@ -23,7 +24,7 @@ internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
     /// <summary>It refuses to run as root.</summary>
     private static readonly string[] AsUser = Environment.IsPrivilegedProcess ? ["--user=mysql"] : [];
 
-    public override string Name => "MariaDB 10.11, Galera 4";
+    public override string Name => $"MariaDB {PeerVersion.Of(Server, "--version")} with Galera";
 
     public override string Meaning =>
         "flushed at one node and received by the other two, which apply and flush it later";

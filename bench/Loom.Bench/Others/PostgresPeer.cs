@@ -18,7 +18,7 @@ internal sealed class PostgresPeer(string root) : OtherPeer(root)
     private static readonly string[] AsPostgres = ["--reuid=postgres", "--regid=postgres", "--clear-groups"];
     private readonly string root = root;
 
-    public override string Name => "PostgreSQL 15, remote_apply";
+    public override string Name => $"PostgreSQL {PeerVersion.Of(Programs + "postgres", "--version")}, remote_apply";
 
     public override string Meaning => "flushed and visible at the primary and one standby";
 

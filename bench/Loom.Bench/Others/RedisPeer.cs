@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
+using Loom.Bench.Cluster;
 
 namespace Loom.Bench.Others;
 
 /// <summary>Debian's redis-server, as safe as version 7.0 can be told to be.</summary>
 internal sealed class RedisPeer(string root) : OtherPeer(root)
 {
-    public override string Name => "Redis 7.0, WAIT 1";
+    public override string Name => $"Redis {PeerVersion.Of("redis-server", "--version")}, WAIT 1";
 
     public override string Meaning =>
         "flushed at one process and in the memory of another: what was acknowledged can be lost when the first fails";

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Loom.Bench.Cluster;
 
 namespace Loom.Bench.Others;
 
@@ -16,7 +17,7 @@ internal sealed class ZooKeeperPeer(string root) : OtherPeer(root, portsPerNode:
     private const int CreatesInFlight = 500;
     private int nextServer;
 
-    public override string Name => "ZooKeeper 3.8";
+    public override string Name => $"ZooKeeper {PeerVersion.Of(Java, "-cp", Server, "org.apache.zookeeper.version.VersionInfoMain")}";
 
     public override string Meaning => "flushed on a majority, and applied at the server of the client";
 
