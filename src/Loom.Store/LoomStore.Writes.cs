@@ -16,10 +16,15 @@ public sealed partial class LoomStore
         ReadOnlyMemory<byte> value,
         long lease = 0,
         CancellationToken cancellationToken = default
-    ) =>
-        (
-            await PutAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).ConfigureAwait(false)
-        ).Revision;
+    )
+    {
+        // Not through the other overload: each asynchronous method that waits is an allocation.
+        TransactionReads.ThrowIfInside(this);
+        ProposalResult response = await Access
+            .ProposeAsync(new PutCommand(new PutOperation(key, value) { Lease = lease }), cancellationToken)
+            .ConfigureAwait(false);
+        return new Revision(response.Outcome.Revision);
+    }
 
     /// <inheritdoc/>
     public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)

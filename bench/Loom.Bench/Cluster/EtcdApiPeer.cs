@@ -57,7 +57,16 @@ internal abstract class EtcdApiPeer(string root) : IPeer
     } = [];
 
     public bool Supports(string operation) =>
-        operation is "put" or "get" or "sget" or "range" or "page" or "cas" or "renew" or StockLoad.Put or StockLoad.Get;
+        operation
+            is "put"
+                or "get"
+                or "sget"
+                or "range"
+                or "page"
+                or "cas"
+                or "renew"
+                or StockLoad.Put
+                or StockLoad.Get;
 
     protected abstract (string File, IEnumerable<string> Arguments) Command(
         int index,

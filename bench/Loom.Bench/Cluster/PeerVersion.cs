@@ -10,10 +10,11 @@ internal static partial class PeerVersion
     private static readonly ConcurrentDictionary<string, string> Known = [];
 
     /// <summary>The first number with dots that the command prints.</summary>
-    public static string Of(string program, params string[] arguments) =>
-        Known.GetOrAdd(program, _ =>
+    public static string Of(string program, params string[] arguments) => Known.GetOrAdd(program, _ =>
         {
-            using Process process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+            using Process process = Process.Start(
+                new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true }
+            )!;
             string text = process.StandardOutput.ReadToEnd();
             return Number().Match(text) is { Success: true } found
                 ? found.Value

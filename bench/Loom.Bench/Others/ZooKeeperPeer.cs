@@ -17,7 +17,8 @@ internal sealed class ZooKeeperPeer(string root) : OtherPeer(root, portsPerNode:
     private const int CreatesInFlight = 500;
     private int nextServer;
 
-    public override string Name => $"ZooKeeper {PeerVersion.Of(Java, "-cp", Server, "org.apache.zookeeper.version.VersionInfoMain")}";
+    public override string Name =>
+        $"ZooKeeper {PeerVersion.Of(Java, "-cp", Server, "org.apache.zookeeper.version.VersionInfoMain")}";
 
     public override string Meaning => "flushed on a majority, and applied at the server of the client";
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Net.Sockets;
 using Loom.Raft.Consensus;
@@ -19,6 +20,7 @@ internal sealed class ChannelReceiver(
 {
     private readonly byte[] buffer = new byte[2 * (Frame.HeaderSize + Frame.MaxBody)];
     private byte[]? assembly;
+    private int announced;
     private int assembled;
     private FrameKind assemblyKind;
 
@@ -144,8 +146,8 @@ internal sealed class ChannelReceiver(
         {
             throw new WireException($"chunks of a frame of kind {body[4]}");
         }
-        assembly = GC.AllocateUninitializedArray<byte>((int)total);
-        assembled = 0;
+        assembly = ArrayPool<byte>.Shared.Rent((int)total);
+        (announced, assembled) = ((int)total, 0);
         ContinueAssembly(body[Frame.ChunkHeaderSize..]);
     }
 
@@ -160,19 +162,21 @@ internal sealed class ChannelReceiver(
         {
             throw new WireException("an empty chunk");
         }
-        if (bytes.Length > assembly.Length - assembled)
+        if (bytes.Length > announced - assembled)
         {
             throw new WireException("chunks longer than announced");
         }
         bytes.CopyTo(assembly.AsSpan(assembled));
         assembled += bytes.Length;
         peer.Arrived(new Delivery(FrameKind.ChunkNext, channel, null, 0, 0));
-        if (assembled < assembly.Length)
+        if (assembled < announced)
         {
             return;
         }
         byte[] whole = assembly;
         assembly = null;
-        TakeMessage(assemblyKind, whole);
+        // A decoded message has copies of all its bytes.
+        TakeMessage(assemblyKind, whole.AsSpan(0, announced));
+        ArrayPool<byte>.Shared.Return(whole);
     }
 }

@@ -61,7 +61,7 @@ internal static class ForwardCodec
         }
     }
 
-    /// <summary>Decodes; the bodies share one new array, which is never reused (L10).</summary>
+    /// <summary>Decodes; the bodies are copied (<see cref="BodyArrays"/>).</summary>
     /// <exception cref="WireException">Not a message.</exception>
     public static ForwardMessage Decode(ReadOnlySpan<byte> body)
     {
@@ -120,8 +120,7 @@ internal static class ForwardCodec
     {
         int count = reader.Count(ItemHeader);
         ProposalItem[] items = new ProposalItem[count];
-        byte[] bodies = new byte[reader.Remaining - count * ItemHeader];
-        int used = 0;
+        BodyArrays bodies = new(reader.Remaining - count * ItemHeader);
         for (int i = 0; i < count; i++)
         {
             ulong tag = reader.UInt64();
@@ -131,14 +130,7 @@ internal static class ForwardCodec
             {
                 throw new WireException($"a forwarded entry of kind {kind}");
             }
-            ReadOnlySpan<byte> item = reader.Blob();
-            if (item.Length > bodies.Length - used)
-            {
-                throw new WireException("an item longer than its message");
-            }
-            item.CopyTo(bodies.AsSpan(used));
-            items[i] = new ProposalItem(tag, (EntryKind)kind, bodies.AsMemory(used, item.Length));
-            used += item.Length;
+            items[i] = new ProposalItem(tag, (EntryKind)kind, bodies.Copy(reader.Blob()));
         }
         reader.End();
         return items;

@@ -65,7 +65,7 @@ internal static class MessageCodec
         writer.UInt32((uint)entry.Body.Length);
     }
 
-    /// <summary>Decodes; the entries' bodies share one new array, which is never reused (L10).</summary>
+    /// <summary>Decodes; the entries' bodies are copied (<see cref="BodyArrays"/>).</summary>
     /// <exception cref="WireException">Not a message.</exception>
     public static Message Decode(ReadOnlySpan<byte> body)
     {
@@ -117,30 +117,22 @@ internal static class MessageCodec
 
     private static Entry[] DecodeEntries(ref WireReader reader, int count, long previousIndex)
     {
-        // The reader has already shown that count entry headers fit in what arrived, so both arrays are bounded by the
+        // The reader has already shown that count entry headers fit in what arrived, so all arrays are bounded by the
         // frame's own size.
         Entry[] entries = new Entry[count];
-        byte[] bodies = new byte[reader.Remaining - count * EntryHeader];
-        int used = 0;
+        BodyArrays bodies = new(reader.Remaining - count * EntryHeader);
         for (int i = 0; i < count; i++)
         {
             long term = NotNegative(reader.Int64());
             byte kind = reader.Byte();
             long clusterTime = reader.Int64();
-            ReadOnlySpan<byte> body = reader.Blob();
-            if (body.Length > bodies.Length - used)
-            {
-                throw new WireException("an entry longer than its message");
-            }
-            body.CopyTo(bodies.AsSpan(used));
             entries[i] = new Entry(
                 previousIndex + 1 + i,
                 term,
                 (EntryKind)kind,
                 clusterTime,
-                bodies.AsMemory(used, body.Length)
+                bodies.Copy(reader.Blob())
             );
-            used += body.Length;
         }
         reader.End();
         return entries;

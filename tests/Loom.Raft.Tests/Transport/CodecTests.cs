@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using CsCheck;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
@@ -43,6 +45,32 @@ public sealed class CodecTests
                     ]
                     : [],
         };
+
+    [Test]
+    public void Small_bodies_of_a_large_message_stay_off_the_large_object_heap() =>
+        Gen.Frequency((200, Gen.Int[0, 2000]), (1, Gen.Int[60_000, 100_000]))
+            .Array[100, 400]
+            .Sample(
+                lengths =>
+                {
+                    byte[][] bodies = [.. lengths.Select(RandomNumberGenerator.GetBytes)];
+                    BodyArrays arrays = new(lengths.Sum());
+                    List<ReadOnlyMemory<byte>> copies = [];
+                    foreach (byte[] body in bodies)
+                    {
+                        copies.Add(arrays.Copy(body));
+                    }
+
+                    return copies
+                        .Zip(bodies)
+                        .All(pair =>
+                            pair.First.Span.SequenceEqual(pair.Second)
+                            && MemoryMarshal.TryGetArray(pair.First, out ArraySegment<byte> place)
+                            && (place.Array!.Length < 80_000 || place.Array.Length == place.Count)
+                        );
+                },
+                iter: 20
+            );
 
     [Test]
     public void A_message_reads_back_as_it_was_written() =>
