@@ -170,7 +170,12 @@ public static partial class LoomBackup
             backup.Digest,
             bump
         );
-        using (LoomStateMachine machine = new(new KeyIndex(), LoomStoreFactory.Records(options)))
+        using (
+            LoomStateMachine machine = new(
+                new KeyIndex(),
+                LoomStoreFactory.Records(options, mayGoBack: static () => false)
+            )
+        )
         {
             // An empty store beside which the state is installed: it comes into force when the log that begins behind
             // it is there, which the cluster makes when it forms (S3).

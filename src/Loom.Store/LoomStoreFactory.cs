@@ -1,5 +1,6 @@
 using System.Numerics;
 using Loom.Raft;
+using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Tls;
 using Loom.Store.Apply;
@@ -51,8 +52,11 @@ internal static class LoomStoreFactory
         copy.DataDirectory = scratch?.Folder ?? copy.DataDirectory;
         EventJournal journal = EventKeeper.Begin();
         copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
-        LoomStateMachine machine = new(new KeyIndex(), Records(copy)) { Audit = Audit(copy) };
         RaftNode? node = null;
+
+        // An observer's records do not outlive its process, so no older version ever opens them.
+        bool MayGoBack() => scratch is null && !(node?.Configuration.FeatureLevel >= FeatureLevel.RecordAddresses);
+        LoomStateMachine machine = new(new KeyIndex(), Records(copy, MayGoBack)) { Audit = Audit(copy) };
         EventKeeper? events = null;
         try
         {
@@ -89,7 +93,8 @@ internal static class LoomStoreFactory
                 () => replica.Status,
                 () => machine.IsAwaited ? null : machine.Current.Auth.State.IsEnabled,
                 () => (replica.LastBackup(), replica.BackupProblem()),
-                () => replica.Load
+                () => replica.Load,
+                () => machine.Records.Damage
             );
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;
@@ -284,7 +289,9 @@ internal static class LoomStoreFactory
         }
     }
 
-    internal static RecordDirectory Records(LoomOptions options)
+    /// <param name="options">The member's.</param>
+    /// <param name="mayGoBack">Whether a version before feature level 9 may still have to open the files.</param>
+    internal static RecordDirectory Records(LoomOptions options, Func<bool> mayGoBack)
     {
         ILogger log = Log(options);
         return new RecordDirectory(
@@ -294,6 +301,13 @@ internal static class LoomStoreFactory
                 MemoryBytes = PowerOfTwo(options.RecordMemoryBytes),
                 IndexBytes = PowerOfTwo(options.RecordIndexBytes),
                 BeforeAllocate = options.BeforeAllocateRecords,
+                KeepsChains = mayGoBack,
+                OnDamage = damage =>
+                    log.LogError(
+                        StoreEvents.RecordFileDamaged,
+                        "{Damage} Reads of these records fail, and all others go on. Restart this member: it rebuilds its records from its log, or takes them from another member.",
+                        damage
+                    ),
             },
             error =>
                 log.LogCritical(

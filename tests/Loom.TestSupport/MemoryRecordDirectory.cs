@@ -118,7 +118,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         foreach ((RecordKey key, byte[] record) in kept.Records)
         {
             records.Append(key, record, kept.State.At.Index);
-            rebuild.Add(key, record);
+            rebuild.Add(key, RecordCodec.ReadHeader(key, record), RecordMark.Of(key, record));
         }
 
         rebuild.Finish();

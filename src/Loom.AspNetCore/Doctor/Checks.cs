@@ -160,6 +160,13 @@ internal static class Checks
         "Put the data directory on a local SSD, and move other heavy writers to another disk."
     );
 
+    public static readonly Check RecordsDamaged = Add(
+        "records-damaged",
+        "A member's records are damaged",
+        "A read or the daily scrub found a record whose checksum does not match. On this member, reads of it fail, and so may backups. Other members have their own copies.",
+        "Check the disk, and restart the member. It rebuilds its records from its log, or takes them from another member. A member that is alone may need a backup."
+    );
+
     public static readonly Check DiskUnreadable = Add(
         "disk-unreadable",
         "A file system does not respond",

@@ -75,6 +75,11 @@ internal static class MemberRules
             );
         }
 
+        if (one.Facts.RecordDamage is { } damage)
+        {
+            yield return Checks.RecordsDamaged.Critical($"On {one.Name}, {damage}", one.Name);
+        }
+
         if (status.DiffersAt > 0)
         {
             yield return Checks.DataDiffers.Critical(

@@ -22,6 +22,9 @@ internal static class FeatureLevel
     /// <summary>A configuration has the settings of the cluster, and members may hold read leases.</summary>
     public const int Settings = 8;
 
+    /// <summary>A member's record files have no hash chains, so versions before cannot open them (0077).</summary>
+    public const int RecordAddresses = 9;
+
     /// <summary>The newest that this build speaks.</summary>
-    public const int Newest = Settings;
+    public const int Newest = RecordAddresses;
 }

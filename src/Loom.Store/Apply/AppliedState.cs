@@ -34,7 +34,7 @@ internal sealed class AppliedState
         auth = new PublishedAuth(users, Revision);
         content = from.Content;
         Leases = from.Leases;
-        staged = new StagedView(from.Index, from.Records.WriterReads, Leases) { Import = from.Header.State.Import };
+        staged = new StagedView(from.Index, from.Records, Leases) { Import = from.Header.State.Import };
         Generation = new(from.Index, from.Records, from.Header.State, content.Sums) { IsAwaited = isAwaited };
     }
 

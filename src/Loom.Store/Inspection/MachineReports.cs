@@ -33,7 +33,7 @@ internal sealed record ProcessReport
     /// <summary>What the runtime may use: the machine's memory, or less in a container; 0: not known.</summary>
     public long MemoryLimitBytes { get; set; }
 
-    /// <summary>What the settings give to records and their index.</summary>
+    /// <summary>What the settings give to records.</summary>
     public long RecordMemoryBytes { get; set; }
 
     /// <summary>Null: not known on this system.</summary>

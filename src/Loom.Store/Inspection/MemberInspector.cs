@@ -19,6 +19,7 @@ internal sealed class MemberInspector : IDisposable
     private readonly Func<bool?> usersEnabled;
     private readonly Func<(DateTimeOffset? Last, string? Problem)> backups;
     private readonly Func<LoadReport> load;
+    private readonly Func<string?> damage;
     private readonly FlushTimes flushes;
     private readonly LinkProbe probe;
     private readonly OwnMachine machine;
@@ -30,16 +31,18 @@ internal sealed class MemberInspector : IDisposable
     /// <param name="usersEnabled">Null: the replica has no state yet.</param>
     /// <param name="backups">When the newest scheduled backup began, and why they fail.</param>
     /// <param name="load">The reads and writes of the last minute.</param>
+    /// <param name="damage">What was found damaged in the record files; null: nothing.</param>
     public MemberInspector(
         IRaftNode node,
         LoomOptions options,
         Func<LoomStatus> status,
         Func<bool?> usersEnabled,
         Func<(DateTimeOffset? Last, string? Problem)> backups,
-        Func<LoadReport> load
+        Func<LoadReport> load,
+        Func<string?> damage
     )
     {
-        (this.backups, this.load) = (backups, load);
+        (this.backups, this.load, this.damage) = (backups, load, damage);
         (this.node, this.options, this.status, this.usersEnabled) = (node, options, status, usersEnabled);
         flushes = new FlushTimes(options.DataDirectory);
         probe = new LinkProbe(node);
@@ -80,6 +83,7 @@ internal sealed class MemberInspector : IDisposable
             PreferredDatacenters = inForce.PreferredDatacenters,
             Settings = OwnSettings.Of(inForce),
             Load = load(),
+            RecordDamage = damage(),
             Links = await links.ConfigureAwait(false),
         };
         (facts.Disk, facts.DiskProblem) = await disk.ConfigureAwait(false);

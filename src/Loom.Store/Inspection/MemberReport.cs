@@ -23,6 +23,9 @@ internal sealed record MemberReport
 
     public string? DiskProblem { get; set; }
 
+    /// <summary>The first damage that a read or the scrub has found in the record files. Null: none.</summary>
+    public string? RecordDamage { get; set; }
+
     /// <summary>How many recent flushes of the log <see cref="FlushMilliseconds"/> is the median of.</summary>
     public int Flushes { get; set; }
 

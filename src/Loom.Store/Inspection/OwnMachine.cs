@@ -38,7 +38,7 @@ internal sealed class OwnMachine(LoomOptions options)
             Processors = Environment.ProcessorCount,
             ResidentBytes = Environment.WorkingSet,
             MemoryLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
-            RecordMemoryBytes = options.RecordMemoryBytes + options.RecordIndexBytes,
+            RecordMemoryBytes = options.RecordMemoryBytes,
             OpenFiles = NativeCalls.IsLinux ? FileDescriptors.CountOpen() : null,
             FileLimit = FileDescriptors.Limit,
         };

@@ -154,7 +154,8 @@ public sealed class LoomOptions
     public long RecordMemoryBytes { get; set; } = StoreOptionTable.RecordMemoryBytes.Default;
 
     /// <summary>
-    /// Memory for the hash index of records in bytes, 16 per record to be comfortable. Rounded down to a power of two.
+    /// Memory in bytes for the hash index of records that older versions need. It is used until all members are
+    /// upgraded; 16 for each record are comfortable. Rounded down to a power of two.
     /// Default 32 MiB (33554432); at least 1 MiB (1048576).
     /// </summary>
     public long RecordIndexBytes { get; set; } = StoreOptionTable.RecordIndexBytes.Default;

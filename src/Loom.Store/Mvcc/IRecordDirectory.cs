@@ -69,8 +69,8 @@ internal interface IRecordInstallation : IDisposable
 /// </summary>
 internal interface IRecordRebuild
 {
-    /// <summary>One record, its checksum verified; in no promised order, and the same one perhaps twice.</summary>
-    void Add(RecordKey at, ReadOnlySpan<byte> record);
+    /// <summary>One record or piece of one; in no promised order, and the same one perhaps twice.</summary>
+    void Add(RecordKey at, in RecordHeader header, RecordMark mark);
 
     /// <summary>All were added: checks that together they are the state that was kept.</summary>
     void Finish();

@@ -36,8 +36,8 @@ internal interface IRecordReads
 /// </summary>
 internal interface IRecordStore : IRecordReads, IDisposable
 {
-    /// <summary>The applier's own reads, which wait for no reader. Its thread only.</summary>
-    IRecordReads WriterReads => this;
+    /// <summary>The first damage that was found since it was opened: the file and the place. Null: none.</summary>
+    string? Damage => null;
 
     /// <summary>
     /// Appends a record. Visible to reads at once; the writer publishes the revision

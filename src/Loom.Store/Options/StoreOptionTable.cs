@@ -54,7 +54,7 @@ internal static class StoreOptionTable
             nameof(RecordIndexBytes),
             32L << 20,
             OptionText.Bytes,
-            "memory for the index of records, in bytes; 16 for each record are comfortable"
+            "memory for the index of records that older versions need, in bytes; unused once all members are upgraded"
         )
         {
             Least = 1 << 20,

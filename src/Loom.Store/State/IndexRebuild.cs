@@ -49,7 +49,7 @@ internal sealed class IndexRebuild : IRecordRebuild
     /// <summary>The sums over what the index refers to (S5).</summary>
     public ContentLoader Content { get; } = new();
 
-    public void Add(RecordKey at, ReadOnlySpan<byte> record)
+    public void Add(RecordKey at, in RecordHeader header, RecordMark mark)
     {
         if (at.Main > revision || at.Main < 1)
         {
@@ -65,7 +65,6 @@ internal sealed class IndexRebuild : IRecordRebuild
             return;
         }
 
-        RecordHeader header = RecordCodec.ReadHeader(at, record);
         if (
             header.Key.IsEmpty
             || (!header.IsTombstone && (header.Create < 1 || header.Create > at.Main || header.Version < 1))
@@ -76,7 +75,7 @@ internal sealed class IndexRebuild : IRecordRebuild
             );
         }
 
-        Note(header, new KeyChange(at, header.IsTombstone), RecordPieces.MarkOf(at, record));
+        Note(header, new KeyChange(at, header.IsTombstone), mark);
     }
 
     public void Finish()

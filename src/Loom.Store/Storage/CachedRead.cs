@@ -18,18 +18,23 @@ internal static class CachedRead
     /// <summary>
     /// False: not all of it is in memory, or that is unknown. The content of the target is undefined then.
     /// </summary>
-    public static unsafe bool TryRead(SafeFileHandle file, long at, IntPtr target, int length)
+    public static unsafe bool TryRead(SafeFileHandle file, long at, Span<byte> target)
     {
         if (unsupported)
         {
             return false;
         }
 
-        Vector vector = new() { Base = target, Length = (nuint)length };
-        nint got = NativeCalls.ReadVector(file, &vector, 1, at, NoWait);
+        nint got;
+        fixed (byte* start = target)
+        {
+            Vector vector = new() { Base = (IntPtr)start, Length = (nuint)target.Length };
+            got = NativeCalls.ReadVector(file, &vector, 1, at, NoWait);
+        }
+
         if (got >= 0)
         {
-            return got == length;
+            return got == target.Length;
         }
 
         const int NotSupported = 95,

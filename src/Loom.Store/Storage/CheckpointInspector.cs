@@ -86,8 +86,9 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
     private void ScanRecords(string name, CheckpointFile file, StateHeader header)
     {
         string log = Path.Combine(RecordGenerations.PathOf(path, file.Generation), FasterRecordStore.FileName);
-        IndexRebuild rebuild = new(header);
-        new RecordLogScan(log, file.PageBytes, file.SegmentBytes, LogExtent.Of(name, file.Log)).Run(rebuild);
-        rebuild.Finish();
+        new RecordLogScan(log, file.PageBytes, file.SegmentBytes).Run(
+            LogExtent.Of(name, file),
+            new IndexRebuild(header)
+        );
     }
 }

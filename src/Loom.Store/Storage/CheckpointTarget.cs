@@ -40,7 +40,7 @@ internal sealed class CheckpointTarget(
     public void Adopted() => inForce = true;
 
     /// <summary>Durable on return. The record files are.</summary>
-    public void Write(StoredState state, byte[] log, RecordDevice device)
+    public CheckpointFile Write(StoredState state, byte[] log, long chainsEnd, RecordDevice device)
     {
         CheckpointFile file = new()
         {
@@ -51,13 +51,14 @@ internal sealed class CheckpointTarget(
             PageBytes = device.PageBytes,
             SegmentBytes = device.SegmentBytes,
             Log = log,
+            ChainsEnd = chainsEnd,
         };
         KeptCheckpoint kept = new(new(file.Index), file);
         if (!inForce)
         {
             files.WriteInstalled(file);
             newest = kept;
-            return;
+            return file;
         }
 
         CheckpointName? steppedBack = files.Write(file);
@@ -75,8 +76,10 @@ internal sealed class CheckpointTarget(
 #if LOOM_MUTATIONS
             oldest = Raft.Diagnostics.Mutations.On("S-drop-previous-segments") ? kept : oldest;
 #endif
-            device.Files.DeleteBelow(LogExtent.Of(files.PathOf(oldest.Name), oldest.File.Log).Begin);
+            device.Files.DeleteBelow(LogExtent.Of(files.PathOf(oldest.Name), oldest.File).Begin);
         }
+
+        return file;
     }
 }
 

@@ -15,26 +15,32 @@ internal sealed class FasterCommits : ICheckpointManager
     private Guid token;
     private byte[]? metadata;
 
-    /// <summary>For recovery: the token to recover, and what it is to be recovered from.</summary>
-    public Guid Offer(byte[] log)
+    /// <summary>For recovery: the token to recover. FASTER is to read the log from an address on.</summary>
+    public Guid Offer(byte[] log, long from)
     {
+        HybridLogRecoveryInfo info = Parse(log);
+        (info.beginAddress, info.headAddress) = (from, Math.Max(from, info.headAddress));
         lock (gate)
         {
-            token = Parse(log).guid;
-            metadata = log;
-            return token;
+            metadata = info.ToByteArray();
+            return token = info.guid;
         }
     }
 
-    /// <summary>What was committed under a token.</summary>
-    public byte[] Take(Guid committed)
+    /// <summary>What was committed under a token, with the true begin of the log: FASTER may know only its end.</summary>
+    public byte[] Take(Guid committed, long begin)
     {
+        HybridLogRecoveryInfo info;
         lock (gate)
         {
-            return committed == token && metadata is not null
-                ? WithoutSessions(metadata)
-                : throw new InvalidOperationException("FASTER ended a checkpoint that it did not commit");
+            info =
+                committed == token && metadata is not null
+                    ? Parse(metadata)
+                    : throw new InvalidOperationException("FASTER ended a checkpoint that it did not commit");
         }
+
+        info.beginAddress = begin;
+        return info.ToByteArray();
     }
 
     /// <exception cref="Exception">Any: it is none.</exception>
@@ -43,6 +49,9 @@ internal sealed class FasterCommits : ICheckpointManager
         HybridLogRecoveryInfo info = default;
         using StreamReader reader = new(new MemoryStream(log), Encoding.UTF8);
         info.Initialize(reader);
+
+        // FASTER hands sessions on from checkpoint to checkpoint for ever, but none is resumed here.
+        info.checkpointTokens = new();
         return info;
     }
 
@@ -105,12 +114,4 @@ internal sealed class FasterCommits : ICheckpointManager
     public void OnRecovery(Guid indexToken, Guid logToken) { }
 
     public void Dispose() { }
-
-    /// <summary>FASTER hands sessions on from checkpoint to checkpoint for ever, but none is resumed here.</summary>
-    private static byte[] WithoutSessions(byte[] log)
-    {
-        HybridLogRecoveryInfo info = Parse(log);
-        info.checkpointTokens = new();
-        return info.ToByteArray();
-    }
 }

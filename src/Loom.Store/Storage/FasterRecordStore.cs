@@ -5,9 +5,9 @@ using Loom.Store.Mvcc;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Records in FASTER, used only as an append-only log with a hash index: each record is written once under its
-/// revision, never updated, never deleted by FASTER, and order lives in <see cref="KeyIndex"/>. The reasons are in
-/// docs/decisions.
+/// Records in FASTER's hybrid log: each is written once under its revision, never updated, and never deleted by FASTER.
+/// <see cref="RecordAddresses"/> finds them, and order lives in <see cref="KeyIndex"/>. The reasons are in decisions
+/// 0005 and 0077.
 /// </summary>
 /// <remarks>
 /// The bytes of a record are in <see cref="RecordLogScan"/>. What survives the process is the newest checkpoint
@@ -23,15 +23,20 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>The record files are <c>hlog.log.0, .1, …</c></summary>
     public const string FileName = "hlog.log";
 
-    private readonly int closeMilliseconds;
+    // Without chains all keys have one hash.
+    private const long LeastIndexBytes = 4096;
+
+    private readonly RecordStoreOptions options;
     private readonly RecordErrors errors;
     private readonly RecordDevice device;
+    private readonly HashChains chains;
     private readonly FasterKV<StoredKey, SpanByte> store;
-    private readonly RecordWriter writer;
-    private readonly ReaderGate gate = new();
-    private readonly RecordReaderPool readers;
-    private readonly RecordReader writerReader;
+    private readonly RecordAddresses addresses;
+    private readonly MemoryPages memory;
+    private readonly DiskReads disk;
     private readonly VerifiedReads reads;
+    private readonly RecordWriter writer;
+    private readonly RecordScrub scrub;
     private readonly RecordCheckpoints? checkpoints;
     private readonly RecordReclaim? reclaim;
     private volatile bool closed;
@@ -42,62 +47,44 @@ internal sealed class FasterRecordStore : IRecordStore
         RecordStoreOptions options,
         Action<Exception>? onError,
         CheckpointTarget? target,
-        CheckpointFile? from
+        Recovered? from
     )
     {
-        closeMilliseconds = options.CloseMilliseconds;
+        this.options = options;
         errors = new(onError);
+        HintFiles hints = new(directory, (int)options.SegmentBytes);
+        hints.KeepWithin(from?.Extent.Begin ?? 0, from is { Extent.HasChains: false } ? from.Extent.End : 0);
         device = new(Path.Combine(directory, FileName), options, errors);
+        chains = new(from?.Extent.ChainsEnd ?? (options.KeepsChains() ? HashChains.Endless : 0));
         FasterCommits commits = new();
-        store = new(
-            new FasterKVSettings<StoredKey, SpanByte>
-            {
-                LogDevice = device,
-                CheckpointManager = commits,
-                IndexSize = options.IndexBytes,
-                MemorySize = options.MemoryBytes,
-                PageSize = options.PageBytes,
-                SegmentSize = options.SegmentBytes,
-                MutableFraction = 0.1,
-                ConcurrencyControlMode = ConcurrencyControlMode.None,
-                RemoveOutdatedCheckpoints = false,
-                TryRecoverLatest = false,
-            }
-        );
-        try
+        store = new(Settings(commits));
+        memory = new(store.Log, device.PageBytes);
+        addresses = from?.Addresses ?? new() { Begin = store.Log.BeginAddress };
+        if (from is not null)
         {
-            if (from is not null)
-            {
-                Recover(commits, from);
-            }
-        }
-        catch
-        {
-            store.Dispose();
-            device.Dispose();
-            throw;
+            Recover(commits, from);
         }
 
         device.Reserve.BeginAt(store.Log.TailAddress);
-        writer = new(store, errors);
-        readers = new(store, device, errors, gate);
-        writerReader = new(store, device, errors, null);
+        scrub = new(device, hints, () => checkpoints?.Durable ?? default, addresses, options, errors);
+        disk = new(device.Files, device.PageBytes, device.SegmentBytes, errors);
+        reads = new(addresses, memory, disk, errors, scrub.Damaged);
+        writer = new(NewSession(), addresses, reads, errors);
         if (target is not null)
         {
-            checkpoints = new(store, device, commits, errors, gate, target, options.FenceMilliseconds)
+            checkpoints = new(store, device, commits, errors, NewSession(), target, options.FenceMilliseconds)
             {
-                DurableEnd = from is null ? 0 : store.Log.TailAddress,
+                Durable = from?.Extent ?? default,
+                Ended = scrub.Consider,
             };
-            reclaim = new(store, device, checkpoints, errors, writer.AppendAgain, (bytes, largest) =>
+            reclaim = new(store, device, addresses, scrub, checkpoints, errors, writer.AppendStored, (bytes, largest) =>
                 TryReserve(bytes, largest, out _)
             );
+            scrub.Consider();
         }
-
-        reads = new(device.FileName, errors, readers);
-        WriterReads = new VerifiedReads(device.FileName, errors, readers, writerReader);
     }
 
-    public IRecordReads WriterReads { get; }
+    public string? Damage => scrub.Damage;
 
     /// <inheritdoc/>
     /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>
@@ -109,18 +96,19 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <remarks>
     /// FASTER's header, the key, the length, the checksum, and what rounding up to eight adds on average.
     /// </remarks>
-    public int RecordOverheadBytes => 8 + 16 + 4 + RecordFunctions.ChecksumBytes + 4;
+    public int RecordOverheadBytes => 8 + 16 + 4 + LoggedRecord.ChecksumBytes + 4;
 
     internal RecordDevice Device => device;
 
     /// <summary>Gives space back; null without checkpoints.</summary>
     internal RecordReclaim? Reclaimer => reclaim;
 
-    /// <summary>For tests: a checkpoint begins, and readers wait.</summary>
-    internal bool HoldsReaders => gate.IsClosed;
+    internal DiskReads Disk => disk;
+
+    internal RecordScrub Scrub => scrub;
 
     /// <summary>Where the log begins.</summary>
-    internal long BeginAddress => store.Log.BeginAddress;
+    internal long BeginAddress => addresses.Begin;
 
     /// <summary>
     /// Empties the directory and opens a store in it. <paramref name="onError"/> is called once, from any thread, when
@@ -148,8 +136,7 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     /// <summary>
-    /// Opens the store as it was at a checkpoint; every record of it is verified, and shown to the rebuild, before
-    /// FASTER sees any.
+    /// Opens the store as it was at a checkpoint. Each record is shown to a rebuild before FASTER sees any.
     /// </summary>
     /// <exception cref="CheckpointDamagedException">The record files are not what the checkpoint was taken
     /// of.</exception>
@@ -160,37 +147,59 @@ internal sealed class FasterRecordStore : IRecordStore
         CheckpointTarget target,
         CheckpointFile from,
         string fromPath,
-        IRecordRebuild rebuild
+        Func<IRecordRebuild> rebuild
     )
     {
-        RecordStoreOptions same = new()
-        {
-            IndexBytes = options.IndexBytes,
-            MemoryBytes = options.MemoryBytes,
-            PageBytes = from.PageBytes,
-            SegmentBytes = from.SegmentBytes,
-            FenceMilliseconds = options.FenceMilliseconds,
-            CloseMilliseconds = options.CloseMilliseconds,
-            BeforeAllocate = options.BeforeAllocate,
-        };
-        string path = Path.Combine(directory, FileName);
-        new RecordLogScan(path, from.PageBytes, from.SegmentBytes, LogExtent.Of(fromPath, from.Log)).Run(rebuild);
-        rebuild.Finish();
-        return new(directory, same, onError, target, from);
+        LogExtent extent = LogExtent.Of(fromPath, from);
+        Recovered found = new(from.Log, extent, new RecordLoad(directory, from, extent).Run(rebuild));
+        RecordStoreOptions same = options with { PageBytes = from.PageBytes, SegmentBytes = from.SegmentBytes };
+        return new(directory, same, onError, target, found);
     }
 
-    private void Recover(FasterCommits commits, CheckpointFile from)
+    private FasterKVSettings<StoredKey, SpanByte> Settings(FasterCommits commits) =>
+        new()
+        {
+            LogDevice = device,
+            CheckpointManager = commits,
+            EqualityComparer = chains,
+            IndexSize = chains.AreKept ? options.IndexBytes : LeastIndexBytes,
+            MemorySize = options.MemoryBytes,
+            PageSize = options.PageBytes,
+            SegmentSize = options.SegmentBytes,
+            MutableFraction = 0.1,
+            ConcurrencyControlMode = ConcurrencyControlMode.None,
+            RemoveOutdatedCheckpoints = false,
+            TryRecoverLatest = false,
+        };
+
+    private RecordSession NewSession() => store.For(new RecordFunctions(memory, chains)).NewSession<RecordFunctions>();
+
+    private void Recover(FasterCommits commits, Recovered from)
     {
-        LogExtent extent = LogExtent.Of(device.FileName, from.Log);
-        if (extent.End == extent.Begin && extent.End == store.Log.TailAddress)
+        try
+        {
+            // To go on with the chains, FASTER must know every record. Else it reads what it keeps in memory.
+            Recover(commits, from.Log, chains.AreKept ? from.Extent.Begin : from.Extent.Hot, from.Extent.End);
+        }
+        catch
+        {
+            store.Dispose();
+            device.Dispose();
+            throw;
+        }
+    }
+
+    private void Recover(FasterCommits commits, byte[] log, long begin, long end)
+    {
+        if (end == begin && end == store.Log.TailAddress)
         {
             return;
         }
 
-        device.Visible = (extent.Begin, extent.End);
+        (device.Visible, device.OnPageRead) = ((begin, end), memory.Locate);
         try
         {
-            store.Recover(Guid.Empty, commits.Offer(from.Log));
+            store.Recover(Guid.Empty, commits.Offer(log, begin));
         }
         catch (FasterException) when (errors.Any)
         {
@@ -198,14 +207,13 @@ internal sealed class FasterRecordStore : IRecordStore
             errors.ThrowIfAny();
         }
 
-        device.Visible = (0, long.MaxValue);
         errors.ThrowIfAny();
-        if (store.Log.TailAddress != extent.End || store.Log.BeginAddress != extent.Begin)
+        if (store.Log.TailAddress != end || store.Log.BeginAddress != begin)
         {
             throw new CheckpointDamagedException(
                 device.FileName,
                 0,
-                $"FASTER recovers [{store.Log.BeginAddress}, {store.Log.TailAddress}) of {extent}"
+                $"FASTER recovers [{store.Log.BeginAddress}, {store.Log.TailAddress}) of [{begin}, {end})"
             );
         }
     }
@@ -215,13 +223,13 @@ internal sealed class FasterRecordStore : IRecordStore
     public bool TryReserve(long bytes, long largest, out string? obstacle)
     {
         errors.ThrowIfAny();
+        EndChainsIfAllowed();
         largest = Math.Min(largest, MaxRecordBytes + RecordOverheadBytes);
         long pages = 1 + (bytes / (device.PageBytes - largest));
         return device.Reserve.TryAllocate(store.Log.TailAddress + bytes + (pages * largest), out obstacle);
     }
 
-    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) =>
-        writer.Append(key, record, appliedIndex);
+    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) => writer.Append(key, record);
 
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => reads.TryRead(key, out record);
 
@@ -234,26 +242,17 @@ internal sealed class FasterRecordStore : IRecordStore
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed)
     {
         errors.ThrowIfAny();
-        return checkpoints is not null && checkpoints.Begin(writer.Session, state, completed);
+        EndChainsIfAllowed();
+        return checkpoints?.Begin(writer.Session, addresses.Begin, chains.End, state, completed) ?? false;
     }
 
-    /// <summary>For tests: does something as a reader that is inside of FASTER meanwhile.</summary>
+    /// <summary>For tests: does something inside of FASTER, so that no checkpoint can begin meanwhile.</summary>
     internal void ActInside(Action act)
     {
-        RecordReader reader = readers.Rent();
-        reader.ActInside(act);
-        readers.Return(reader);
-    }
-
-    /// <summary>For tests: how often a read of some records goes inside of FASTER.</summary>
-    internal long CountStays(ReadOnlySpan<RecordKey> keys)
-    {
-        RecordReader reader = readers.Rent();
-        long before = reader.Stays;
-        reader.Read(keys);
-        long stays = reader.Stays - before;
-        readers.Return(reader);
-        return stays;
+        using RecordSession session = NewSession();
+        session.UnsafeContext.BeginUnsafe();
+        act();
+        session.UnsafeContext.EndUnsafe();
     }
 
     /// <summary>Waits until no checkpoint is under way. False: it takes longer.</summary>
@@ -268,9 +267,8 @@ internal sealed class FasterRecordStore : IRecordStore
     }
 
     /// <summary>
-    /// Waits a moment for who reads; from now on a read throws Stopped. If one of them, or the disk, does not end,
-    /// everything stays as it is until the process ends:
-    /// memory that FASTER still uses must not be freed, and its calls do not come back from a store that is gone.
+    /// From now on a read throws Stopped. If the disk holds up a thread, everything stays as it is until the process
+    /// ends: FASTER's calls do not come back from a store that is gone.
     /// </summary>
     public void Dispose() => Close();
 
@@ -285,13 +283,16 @@ internal sealed class FasterRecordStore : IRecordStore
 
         errors.Close();
         closed = true;
-        long until = Environment.TickCount64 + closeMilliseconds;
-        bool read = readers.Close(until);
+        long until = Environment.TickCount64 + options.CloseMilliseconds;
 
         // What writes ends in any case: a page that is being written belongs to the store, and the directory to the
         // next who opens it.
-        writing = !(reclaim?.Close(until) ?? true) | !(checkpoints?.Close(until) ?? true) | !device.StopWriting(until);
-        if (writing || !read || !device.Stop(until))
+        writing =
+            !(reclaim?.Close(until) ?? true)
+            | !(checkpoints?.Close(until) ?? true)
+            | !scrub.Close(until)
+            | !device.StopWriting(until);
+        if (writing || !disk.Stop(until) || !device.Stop(until))
         {
             return !writing;
         }
@@ -303,13 +304,19 @@ internal sealed class FasterRecordStore : IRecordStore
             return true;
         }
 
-        if (!errors.Any)
-        {
-            writerReader.Dispose();
-        }
-
         writer.Dispose();
         store.Dispose();
         return true;
     }
+
+    private void EndChainsIfAllowed()
+    {
+        if (chains.AreKept && !options.KeepsChains())
+        {
+            chains.End = store.Log.TailAddress;
+        }
+    }
+
+    /// <summary>What a start has found of a checkpoint.</summary>
+    private sealed record Recovered(byte[] Log, LogExtent Extent, RecordAddresses Addresses);
 }

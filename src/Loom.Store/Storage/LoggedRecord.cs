@@ -6,6 +6,14 @@ namespace Loom.Store.Storage;
 /// <summary>A record as it stands on FASTER's log (the bytes: <see cref="RecordLogScan"/>).</summary>
 internal readonly ref struct LoggedRecord(ReadOnlySpan<byte> bytes, int size)
 {
+    /// <summary>Where the length stands: that of the checksum and the record.</summary>
+    public const int SizeOffset = 24;
+
+    public const int ChecksumBytes = sizeof(uint);
+
+    /// <summary>Where the record itself begins.</summary>
+    public const int RecordOffset = HeaderBytes + ChecksumBytes;
+
     private const int HeaderBytes = 28;
     private const ulong Valid = 1UL << 56;
 
@@ -17,10 +25,7 @@ internal readonly ref struct LoggedRecord(ReadOnlySpan<byte> bytes, int size)
     public RecordKey Key =>
         new(BinaryPrimitives.ReadInt64LittleEndian(bytes[8..]), BinaryPrimitives.ReadInt32LittleEndian(bytes[16..]));
 
-    /// <summary>Where the record itself begins in it.</summary>
-    public static int RecordOffset => HeaderBytes + RecordFunctions.ChecksumBytes;
-
-    public ReadOnlySpan<byte> Record => bytes[(HeaderBytes + RecordFunctions.ChecksumBytes)..(HeaderBytes + size)];
+    public ReadOnlySpan<byte> Record => bytes[(HeaderBytes + ChecksumBytes)..(HeaderBytes + size)];
 
     public bool IsIntact =>
         RecordChecksum.Of(Key, Record) == BinaryPrimitives.ReadUInt32LittleEndian(bytes[HeaderBytes..]);
@@ -38,11 +43,8 @@ internal readonly ref struct LoggedRecord(ReadOnlySpan<byte> bytes, int size)
             return false;
         }
 
-        int size =
-            rest.Length < HeaderBytes + RecordFunctions.ChecksumBytes
-                ? -1
-                : BinaryPrimitives.ReadInt32LittleEndian(rest[24..]);
-        if (size < RecordFunctions.ChecksumBytes || size > rest.Length - HeaderBytes)
+        int size = rest.Length < HeaderBytes + ChecksumBytes ? -1 : BinaryPrimitives.ReadInt32LittleEndian(rest[24..]);
+        if (size < ChecksumBytes || size > rest.Length - HeaderBytes)
         {
             throw new InvalidDataException($"there is no record header ({size} bytes)");
         }

@@ -1,16 +1,9 @@
+using System.Runtime.CompilerServices;
 using FASTER.core;
 using Loom.Raft;
 using Loom.Raft.Platform;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
-using RecordSession = FASTER.core.ClientSession<
-    Loom.Store.Storage.StoredKey,
-    FASTER.core.SpanByte,
-    long,
-    Loom.Store.Storage.FoundRecord,
-    int,
-    Loom.Store.Storage.RecordFunctions
->;
 
 namespace Loom.Store.Storage;
 
@@ -28,7 +21,7 @@ namespace Loom.Store.Storage;
 /// <param name="device">Its log.</param>
 /// <param name="commits">What it commits to.</param>
 /// <param name="errors">The store's.</param>
-/// <param name="gate">Of its readers.</param>
+/// <param name="session">Its own, with which it drives FASTER.</param>
 /// <param name="target">Where the checkpoint files go.</param>
 /// <param name="fenceMilliseconds">How long FASTER may take to begin one.</param>
 internal sealed class RecordCheckpoints(
@@ -36,7 +29,7 @@ internal sealed class RecordCheckpoints(
     RecordDevice device,
     FasterCommits commits,
     RecordErrors errors,
-    ReaderGate gate,
+    RecordSession session,
     CheckpointTarget target,
     int fenceMilliseconds
 )
@@ -45,28 +38,31 @@ internal sealed class RecordCheckpoints(
     private const int MostBetweenLooks = 100;
 
     private readonly RecordThreads thread = new("loom-records-checkpoint", 1, errors);
-    private readonly RecordSession session = store.For(new RecordFunctions()).NewSession<RecordFunctions>();
     private int underWay;
-    private long durableEnd;
+    private StrongBox<LogExtent> durable = new();
     private volatile bool closed;
 
     /// <summary>From the applier's <see cref="Begin"/> until it has succeeded or failed.</summary>
     public bool IsUnderWay => Volatile.Read(ref underWay) != 0;
 
-    /// <summary>
-    /// Everything in the log below this address is on the disk for good: the end of the newest checkpoint.
-    /// </summary>
-    public long DurableEnd
+    /// <summary>The addresses of the newest checkpoint: everything below its end is on the disk for good.</summary>
+    public LogExtent Durable
     {
-        get => Volatile.Read(ref durableEnd);
-        set => Volatile.Write(ref durableEnd, value);
+        get => Volatile.Read(ref durable).Value;
+        set => Volatile.Write(ref durable, new(value));
     }
 
     /// <summary>Called after each, from its thread; must only signal.</summary>
     public Action? Ended { get; set; }
 
     /// <summary>The applier's thread, between two entries. False: one is under way.</summary>
-    public bool Begin(RecordSession writer, Func<StoredState> state, Action<Exception?> completed)
+    public bool Begin(
+        RecordSession writer,
+        long begin,
+        long chainsEnd,
+        Func<StoredState> state,
+        Action<Exception?> completed
+    )
     {
         if (Interlocked.Exchange(ref underWay, 1) != 0)
         {
@@ -74,28 +70,16 @@ internal sealed class RecordCheckpoints(
         }
 
         long version = store.SystemState.Version;
-        Guid token;
-        gate.Close();
-        try
+        if (!store.TryInitiateHybridLogCheckpoint(out Guid token, CheckpointType.FoldOver))
         {
-            if (!store.TryInitiateHybridLogCheckpoint(out token, CheckpointType.FoldOver))
-            {
-                throw Error(
-                    new InvalidOperationException("FASTER refuses to begin a checkpoint while none is under way")
-                );
-            }
+            throw Error(new InvalidOperationException("FASTER refuses to begin a checkpoint while none is under way"));
+        }
 
 #if LOOM_MUTATIONS
-            if (!Raft.Diagnostics.Mutations.On("S-skip-fence"))
+        if (!Raft.Diagnostics.Mutations.On("S-skip-fence"))
 #endif
-                Fence(writer, version);
-        }
-        finally
-        {
-            gate.Open();
-        }
-
-        thread.Post(() => Finish(version, token, state, completed));
+            Fence(writer, version);
+        thread.Post(() => Finish(version, () => Write(commits.Take(token, begin), chainsEnd, state), completed));
         return true;
     }
 
@@ -144,7 +128,7 @@ internal sealed class RecordCheckpoints(
         {
             writer.Refresh();
 
-            // Time in which the process was stopped does not count: the readers that are inside were stopped too.
+            // Time in which the process was stopped does not count.
             long now = Environment.TickCount64;
             waited += Math.Min(now - last, MostBetweenLooks);
             last = now;
@@ -160,19 +144,22 @@ internal sealed class RecordCheckpoints(
     private static bool IsCut(SystemState state, long version) =>
         state.Version > version && state.Phase is Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST;
 
-    private void Finish(long version, Guid token, Func<StoredState> state, Action<Exception?> completed)
+    private void Write(byte[] log, long chainsEnd, Func<StoredState> state)
+    {
+        device.Files.Flush();
+
+        // Whatever a write reported to FASTER, only now it is known that all of them reached the disk.
+        errors.ThrowIfAny();
+        Durable = LogExtent.Of(device.FileName, target.Write(state(), log, chainsEnd, device));
+    }
+
+    private void Finish(long version, Action write, Action<Exception?> completed)
     {
         Exception? failure = null;
         try
         {
             AwaitPages(version);
-            byte[] log = commits.Take(token);
-            device.Files.Flush();
-
-            // Whatever a write reported to FASTER, only now it is known that all of them reached the disk.
-            errors.ThrowIfAny();
-            target.Write(state(), log, device);
-            DurableEnd = LogExtent.Of(device.FileName, log).End;
+            write();
         }
         catch (NoSpaceException e)
         {

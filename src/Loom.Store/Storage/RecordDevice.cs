@@ -5,8 +5,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// FASTER's log as files <c>hlog.log.0, .1, …</c>, read and written by threads of its own (N3): FASTER's managed device
-/// completes on the thread pool, where callers that wait for a completion may have taken every thread.
+/// FASTER's log as files <c>hlog.log.0, .1, …</c>, written by a thread of its own (N3): FASTER's managed device
+/// completes on the thread pool, where callers that wait for a completion may have taken every thread. FASTER reads
+/// only when it recovers.
 /// </summary>
 /// <remarks>
 /// A failed or short write is reported to <see cref="RecordErrors"/> and then, to FASTER, as done, so that the callers
@@ -22,9 +23,7 @@ internal sealed class RecordDevice : StorageDeviceBase
     private const int SpaceRetryMilliseconds = 100;
 
     private readonly RecordErrors errors;
-    private readonly RecordThreads readers;
     private readonly RecordThreads writer;
-    private long readsEnded;
     private volatile bool closing;
     private volatile bool stopping;
 
@@ -36,21 +35,8 @@ internal sealed class RecordDevice : StorageDeviceBase
         Files = new RecordFiles(path, SegmentBytes, errors);
         Reserve = new RecordReserve(path, Files, options);
         this.errors = errors;
-        readers = new("loom-records-read", 16, errors);
         writer = new("loom-records-write", 1, errors);
     }
-
-    /// <summary>
-    /// Of the reader whose request or completion this thread is carrying, so that a second read of the same record
-    /// (FASTER guesses the length first) wakes the right one.
-    /// </summary>
-    [field: ThreadStatic]
-    public static ReadFlight? Flight { get; set; }
-
-    /// <summary>
-    /// How many reads have ended, of those that waited for the disk: while it grows the disk does not hang.
-    /// </summary>
-    public long ReadsEnded => Volatile.Read(ref readsEnded);
 
     public int PageBytes { get; }
 
@@ -71,8 +57,8 @@ internal sealed class RecordDevice : StorageDeviceBase
     /// <summary>For tests: throws or returns in place of the disk.</summary>
     internal Action<long, int>? BeforeWrite { get; set; }
 
-    /// <summary>For tests: blocks in place of the disk.</summary>
-    internal Action? BeforeRead { get; set; }
+    /// <summary>Is told the address and the place in memory of each page that FASTER reads.</summary>
+    public Action<long, nint>? OnPageRead { get; set; }
 
     public override void WriteAsync(
         IntPtr sourceAddress,
@@ -114,29 +100,14 @@ internal sealed class RecordDevice : StorageDeviceBase
         uint readLength,
         DeviceIOCompletionCallback callback,
         object context
-    )
-    {
-        ReadFlight? issuer = Flight;
-        issuer?.Add(readLength);
-        if (
-            BeforeRead is null
-            && CachedRead.TryRead(Files.Open(segmentId), (long)sourceAddress, destinationAddress, (int)readLength)
-        )
+    ) =>
+        writer.Post(() =>
         {
-            Hide(segmentId, (long)sourceAddress, destinationAddress, (int)readLength);
-            callback(0, readLength, context);
-            issuer?.Arrived.Set();
-            return;
-        }
-
-        readers.Post(() =>
-        {
-            Flight = issuer;
             uint error = 0,
                 got = 0;
             try
             {
-                BeforeRead?.Invoke();
+                OnPageRead?.Invoke(((long)segmentId * SegmentBytes) + (long)sourceAddress, destinationAddress);
                 got = Read(segmentId, (long)sourceAddress, destinationAddress, (int)readLength);
             }
 #pragma warning disable CA1031
@@ -149,19 +120,8 @@ internal sealed class RecordDevice : StorageDeviceBase
                 error = 5;
             }
 
-            try
-            {
-                // What a completion throws goes no further: the reader, whose read is not completed, finds the fault.
-                callback(error, got, context);
-            }
-            finally
-            {
-                Interlocked.Increment(ref readsEnded);
-                issuer?.Arrived.Set();
-                Flight = null;
-            }
+            callback(error, got, context);
         });
-    }
 
     private unsafe void Write(IntPtr source, int segment, long at, int length)
     {
@@ -211,7 +171,7 @@ internal sealed class RecordDevice : StorageDeviceBase
     public bool Stop(long untilTicks)
     {
         closing = stopping = true;
-        if (!writer.Stop(untilTicks) | !readers.Stop(untilTicks))
+        if (!writer.Stop(untilTicks))
         {
             return false;
         }

@@ -176,7 +176,7 @@ internal sealed class RecordDirectory : IRecordDirectory
                 target,
                 from,
                 Files.PathOf(opened.Name),
-                rebuild(from.Stored)
+                () => rebuild(from.Stored)
             );
         }
         catch (Exception e)

@@ -25,6 +25,17 @@ internal sealed class RecordErrors(Action<Exception>? onError)
     /// <summary>The store closes. What fails from here on fails because of that, and raises no alarm.</summary>
     public void Close() => closed = true;
 
+    /// <summary>For a read: it throws also when the store is closed.</summary>
+    public void ThrowIfEnded()
+    {
+        if (closed)
+        {
+            throw NodeErrors.Closed();
+        }
+
+        ThrowIfAny();
+    }
+
     public void ThrowIfAny()
     {
         if (Volatile.Read(ref first) is { } exception)

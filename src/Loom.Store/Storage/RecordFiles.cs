@@ -19,9 +19,10 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
 
     private readonly Lock gate = new();
     private readonly Lock flushing = new();
-    private readonly SortedDictionary<int, SafeFileHandle> files = [];
+    private readonly Dictionary<int, SafeFileHandle> files = [];
     private readonly SortedSet<int> unflushed = [];
     private bool directoryChanged = true;
+    private bool closed;
     private long firstAddress = SegmentsOf(path).Select(segment => segment * (long)segmentBytes).FirstOrDefault();
 
     /// <summary>Where the first file begins that is still there.</summary>
@@ -69,6 +70,20 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
             return file;
         }
     }
+
+    /// <summary>The file with a number, for a read. Null: it is not there, or all are closed.</summary>
+    public SafeFileHandle? Find(int segment)
+    {
+        lock (gate)
+        {
+            return files.TryGetValue(segment, out SafeFileHandle? file) ? file
+                : closed || (segment + 1L) * segmentBytes <= FirstAddress || !File.Exists($"{path}.{segment}") ? null
+                : Open(segment);
+        }
+    }
+
+    /// <summary>The file and the place of an address, for a message.</summary>
+    public string Describe(long address) => $"{path}.{address / segmentBytes} at offset {address % segmentBytes}";
 
     /// <summary>Reads what was written, on the caller's thread. Not across files.</summary>
     public void ReadAt(long address, Span<byte> target)
@@ -188,6 +203,9 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
                 {
                     file.Dispose();
                 }
+
+                // From here on no reader opens it again.
+                Volatile.Write(ref firstAddress, Math.Max(FirstAddress, (segment + 1L) * segmentBytes));
             }
 
             File.Delete($"{path}.{segment}");
@@ -207,6 +225,7 @@ internal sealed class RecordFiles(string path, int segmentBytes, RecordErrors er
             }
 
             files.Clear();
+            closed = true;
         }
     }
 }

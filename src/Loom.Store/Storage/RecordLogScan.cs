@@ -5,14 +5,13 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads the record files from begin to end and checks everything in them that FASTER would believe: headers, lengths,
-/// checksums, and where the chains of its hash table lead.
-/// FASTER itself relies on them, so it is given a log only after this has passed.
+/// Reads record files and checks everything in them that FASTER would believe: headers, lengths, checksums, and where
+/// the chains of its hash table lead. FASTER is given only what has passed. One thread.
 /// </summary>
 /// <remarks>
 /// A record in the files, all multiples of 8 bytes:
 /// <code>
-/// offset 0  FASTER's word: previous record of the same hash chain (48 bits), flags
+/// offset 0  FASTER's word: previous record of the same hash chain, or 0 (48 bits), flags
 ///        8  main i64
 ///        16 sub i32, zero i32
 ///        24 length i32 of what follows
@@ -21,7 +20,7 @@ namespace Loom.Store.Storage;
 /// </code>
 /// Records do not cross pages: the rest of a page is zero.
 /// </remarks>
-internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes, LogExtent extent)
+internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes)
 {
     private const int HeaderBytes = 28;
     private const ulong Previous = (1UL << 48) - 1;
@@ -35,29 +34,50 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     private readonly List<Start[]> pages = [];
     private readonly List<Start> starts = [];
     private readonly List<(long From, long To, uint Chain)> links = [];
+    private byte[] buffer = [];
+    private LogExtent extent;
 
-    /// <summary>Told where each record stands that is shown to the rebuild.</summary>
-    public Action<RecordKey, long>? Found { get; init; }
-
-    /// <exception cref="CheckpointDamagedException">The files are damaged; names the file and the place.</exception>
-    public void Run(IRecordRebuild rebuild)
+    /// <summary>Shows all records of a checkpoint to a rebuild, and finishes that.</summary>
+    /// <param name="of">The checkpoint's addresses.</param>
+    /// <param name="rebuild">Sees every record.</param>
+    /// <param name="found">Is told the address of each.</param>
+    /// <exception cref="LoomException">Corruption: the files are not what the checkpoint was taken of.</exception>
+    public void Run(LogExtent of, IRecordRebuild rebuild, Action<RecordKey, long>? found = null)
     {
-        byte[] buffer = GC.AllocateUninitializedArray<byte>((int)Math.Min(pageBytes, extent.End - extent.Begin));
-        for (long at = extent.Begin; at < extent.End; )
+        Run(of, of.Begin, of.End, (long address, RecordKey at, in RecordHeader header, RecordMark mark) =>
         {
-            long pageEnd = Math.Min(extent.End, ((at / pageBytes) + 1) * pageBytes);
+            rebuild.Add(at, header, mark);
+            found?.Invoke(at, address);
+        });
+        rebuild.Finish();
+    }
+
+    /// <summary>Shows the records between two addresses of a checkpoint: all of them, if it has chains.</summary>
+    /// <exception cref="CheckpointDamagedException">The files are damaged; names the file and the place.</exception>
+    public void Run(LogExtent of, long from, long until, RecordVisitor visit)
+    {
+        extent = of;
+        int most = (int)Math.Min(pageBytes, until - from);
+        buffer = buffer.Length >= most ? buffer : GC.AllocateUninitializedArray<byte>(most);
+        for (long at = from; at < until; )
+        {
+            long pageEnd = Math.Min(until, ((at / pageBytes) + 1) * pageBytes);
             Span<byte> page = buffer.AsSpan(0, (int)(pageEnd - at));
             Read(at, page);
-            ScanPage(at, page, pageEnd == extent.End, rebuild);
-            pages.Add([.. starts]);
-            starts.Clear();
+            ScanPage(at, page, pageEnd == extent.End, visit);
+            if (extent.HasChains)
+            {
+                pages.Add([.. starts]);
+                starts.Clear();
+            }
+
             at = pageEnd;
         }
 
         CheckLinks();
     }
 
-    private void ScanPage(long address, ReadOnlySpan<byte> page, bool isLast, IRecordRebuild rebuild)
+    private void ScanPage(long address, ReadOnlySpan<byte> page, bool isLast, RecordVisitor visit)
     {
         int at = 0;
         while (at < page.Length)
@@ -77,20 +97,20 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
                 return;
             }
 
-            at += ScanRecord(address + at, word, rest, rebuild);
+            at += ScanRecord(address + at, word, rest, visit);
         }
     }
 
-    private int ScanRecord(long address, ulong word, ReadOnlySpan<byte> bytes, IRecordRebuild rebuild)
+    private int ScanRecord(long address, ulong word, ReadOnlySpan<byte> bytes, RecordVisitor visit)
     {
         int size =
-            bytes.Length < HeaderBytes + RecordFunctions.ChecksumBytes
+            bytes.Length < HeaderBytes + LoggedRecord.ChecksumBytes
                 ? -1
                 : BinaryPrimitives.ReadInt32LittleEndian(bytes[24..]);
         if (
             (word & ~Known) != 0
-            || size < RecordFunctions.ChecksumBytes
-            || size > FasterRecordStore.MaxRecordBytes + RecordFunctions.ChecksumBytes
+            || size < LoggedRecord.ChecksumBytes
+            || size > FasterRecordStore.MaxRecordBytes + LoggedRecord.ChecksumBytes
         )
         {
             throw Damaged(address, $"there is no record header (flags {word >> 48:x4}, {size} bytes)");
@@ -109,14 +129,13 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
         NoteChain(address, (long)(word & Previous), key);
         if (IsRecovered(address, word))
         {
-            ReadOnlySpan<byte> record = bytes[(HeaderBytes + RecordFunctions.ChecksumBytes)..(HeaderBytes + size)];
+            ReadOnlySpan<byte> record = bytes[(HeaderBytes + LoggedRecord.ChecksumBytes)..(HeaderBytes + size)];
             if (RecordChecksum.Of(key, record) != BinaryPrimitives.ReadUInt32LittleEndian(bytes[HeaderBytes..]))
             {
                 throw Damaged(address, $"the checksum of the record {key.Main}.{key.Sub} does not match");
             }
 
-            rebuild.Add(key, record);
-            Found?.Invoke(key, address);
+            visit(address, key, RecordCodec.ReadHeader(key, record), RecordPieces.MarkOf(key, record));
         }
 
         return length;
@@ -131,8 +150,18 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
 
     private void NoteChain(long address, long previous, RecordKey key)
     {
-        StoredKey stored = new(key);
-        ulong hash = (ulong)stored.GetHashCode64(ref stored);
+        if (!extent.HasChains)
+        {
+            // Older links are followed by no version that opens this checkpoint.
+            if (previous != 0 && address >= extent.ChainsEnd)
+            {
+                throw Damaged(address, $"the record leads on to {previous}");
+            }
+
+            return;
+        }
+
+        ulong hash = HashChains.HashOf(key.Main, key.Sub);
 
         // What all keys of one chain have in common, whatever the size of the hash table: the tag and the lowest bits.
         uint chain = (uint)((hash >> 50) << 8) | (uint)(hash & 0xFF);
@@ -190,44 +219,5 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     private readonly record struct Start(int Offset, uint Chain) : IComparable<Start>
     {
         public int CompareTo(Start other) => Offset.CompareTo(other.Offset);
-    }
-}
-
-/// <summary>Addresses of FASTER's log at a checkpoint.</summary>
-/// <param name="Begin">The first byte in use.</param>
-/// <param name="End">The byte after the last one.</param>
-/// <param name="Fuzzy">From here on there may be records of the next version, which a recovery takes back.</param>
-internal readonly record struct LogExtent(long Begin, long End, long Fuzzy)
-{
-    /// <exception cref="CheckpointDamagedException">That cannot be.</exception>
-    public static LogExtent Of(string path, byte[] log)
-    {
-        try
-        {
-            FASTER.core.HybridLogRecoveryInfo info = FasterCommits.Parse(log);
-            LogExtent extent = new(info.beginAddress, info.finalLogicalAddress, info.startLogicalAddress);
-            if (
-                extent.Begin < 0
-                || extent.End < extent.Begin
-                || extent.Fuzzy > extent.End
-                || extent.Begin % 8 != 0
-                || extent.End % 8 != 0
-            )
-            {
-                throw new FormatException($"{extent}");
-            }
-
-            return extent;
-        }
-        catch (Exception e)
-            when (e is FormatException or OverflowException or ArgumentException or FASTER.core.FasterException)
-        {
-            throw new CheckpointDamagedException(
-                path,
-                64,
-                $"FASTER's description of its log cannot be read ({e.Message})",
-                e
-            );
-        }
     }
 }

@@ -45,6 +45,8 @@ internal sealed class RecordReclaim
 
     private readonly FasterKV<StoredKey, SpanByte> store;
     private readonly RecordDevice device;
+    private readonly RecordAddresses addresses;
+    private readonly RecordScrub scrub;
     private readonly RecordCheckpoints checkpoints;
     private readonly RecordAppender append;
     private readonly Func<long, long, bool> reserve;
@@ -62,6 +64,8 @@ internal sealed class RecordReclaim
     public RecordReclaim(
         FasterKV<StoredKey, SpanByte> store,
         RecordDevice device,
+        RecordAddresses addresses,
+        RecordScrub scrub,
         RecordCheckpoints checkpoints,
         RecordErrors errors,
         RecordAppender append,
@@ -70,11 +74,13 @@ internal sealed class RecordReclaim
     {
         this.store = store;
         this.device = device;
+        this.addresses = addresses;
+        this.scrub = scrub;
         this.checkpoints = checkpoints;
         this.append = append;
         this.reserve = reserve;
         thread = new("loom-records-reclaim", 1, errors);
-        checkpoints.Ended = Consider;
+        checkpoints.Ended += Consider;
     }
 
     /// <summary>Appends a record again, in the applier's place.</summary>
@@ -84,7 +90,7 @@ internal sealed class RecordReclaim
     internal Action<long>? BeforePage { get; set; }
 
     /// <summary>A checkpoint would let files go: there are some below the begin of the log.</summary>
-    public bool WantsCheckpoint => device.Files.FirstAddress + device.SegmentBytes <= store.Log.BeginAddress;
+    public bool WantsCheckpoint => device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin;
 
     /// <summary>Any thread, as often as it likes; returns at once.</summary>
     public void Consider(IRecordOwner whose)
@@ -146,16 +152,16 @@ internal sealed class RecordReclaim
         Consider();
     }
 
-    private bool IsPassing => store.Log.BeginAddress < passEnd;
+    private bool IsPassing => addresses.Begin < passEnd;
 
     private double Garbage(IRecordOwner whose) =>
-        1 - ((double)whose.NeededBytes / (store.Log.TailAddress - store.Log.BeginAddress));
+        1 - ((double)whose.NeededBytes / (store.Log.TailAddress - addresses.Begin));
 
     private bool IsWorth(IRecordOwner whose) =>
-        store.Log.TailAddress - store.Log.BeginAddress >= 2L * device.SegmentBytes
+        store.Log.TailAddress - addresses.Begin >= 2L * device.SegmentBytes
         && Garbage(whose) > (IsPassing ? Enough : Worth)
         && (IsPassing || MayGain(whose))
-        && NextPage() <= checkpoints.DurableEnd;
+        && NextPage() <= checkpoints.Durable.End;
 
     /// <summary>
     /// A pass gives back nothing when nothing was trimmed since the last one began, unless it left tombstones that may
@@ -163,12 +169,12 @@ internal sealed class RecordReclaim
     /// </summary>
     private bool MayGain(IRecordOwner whose) => keptTombstones || whose.TrimmedRevision > passTrimmed;
 
-    private long NextPage() => ((store.Log.BeginAddress / device.PageBytes) + 1) * device.PageBytes;
+    private long NextPage() => ((addresses.Begin / device.PageBytes) + 1) * device.PageBytes;
 
     private void Step(IRecordOwner whose)
     {
         long started = Stopwatch.GetTimestamp();
-        long from = store.Log.BeginAddress,
+        long from = addresses.Begin,
             until = NextPage();
         BeforePage?.Invoke(from);
         if (!IsPassing)
@@ -255,7 +261,7 @@ internal sealed class RecordReclaim
         // Of the needless ones too: whether it is needed is asked with the key that stands in it.
         if (!record.IsIntact)
         {
-            throw Damaged(address, $"the checksum of record {record.Key.Main}.{record.Key.Sub} does not match");
+            throw scrub.Damaged(address, $"the checksum of record {record.Key.Main}.{record.Key.Sub} does not match");
         }
 
         RecordHeader header = RecordCodec.ReadHeader(record.Key, record.Record);
@@ -281,7 +287,7 @@ internal sealed class RecordReclaim
         }
         catch (InvalidDataException e)
         {
-            throw Damaged(address, e.Message);
+            throw scrub.Damaged(address, e.Message);
         }
     }
 
@@ -295,6 +301,7 @@ internal sealed class RecordReclaim
             {
                 if (!checkpoints.IsUnderWay)
                 {
+                    addresses.Begin = until;
                     store.Log.ShiftBeginAddress(until);
                     moved = true;
                 }
@@ -317,12 +324,6 @@ internal sealed class RecordReclaim
         double processor = took.TotalSeconds * (isMuch ? 0.25 : 1);
         Thread.Sleep(TimeSpan.FromSeconds(Math.Clamp(Math.Max(disk, processor), 0, MaxPauseSeconds)));
     }
-
-    private LoomException Damaged(long address, string what) =>
-        new(
-            LoomErrorCode.Corruption,
-            $"{device.FileName}.{address / device.SegmentBytes} is damaged at offset {address % device.SegmentBytes}: {what}. Restart this member: it goes on from a checkpoint that is whole, or takes a snapshot from another member."
-        );
 
     private readonly record struct Moving(RecordKey Key, int At, int Length);
 }

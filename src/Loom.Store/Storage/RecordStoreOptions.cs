@@ -1,10 +1,10 @@
 namespace Loom.Store.Storage;
 
-/// <summary>Sizes of the record store. All are powers of two, in bytes.</summary>
-internal sealed class RecordStoreOptions
+/// <summary>Settings of the record store. Sizes are powers of two, in bytes.</summary>
+internal sealed record RecordStoreOptions
 {
     /// <summary>
-    /// FASTER's hash index. 16 bytes per live revision are comfortable: 32 MiB carry two million. Touched as keys come.
+    /// FASTER's hash index, used only while <see cref="KeepsChains"/>. 16 bytes for each record are comfortable.
     /// </summary>
     public long IndexBytes { get; set; } = 32L << 20;
 
@@ -40,6 +40,24 @@ internal sealed class RecordStoreOptions
     /// Space that is taken ahead of what is needed: on a full disk it serves what makes space, deletes above all (S6).
     /// </summary>
     public long ReserveBytes { get; set; } = 16L << 20;
+
+    /// <summary>
+    /// Whether this member may still go back to a version that needs <see cref="HashChains"/>. Asked between two batches,
+    /// until it says no.
+    /// </summary>
+    public Func<bool> KeepsChains { get; set; } = static () => false;
+
+    /// <summary>From the start to the first scrub, in milliseconds.</summary>
+    public int FirstScrubMilliseconds { get; set; } = 60_000;
+
+    /// <summary>From the end of one scrub to the next, in milliseconds.</summary>
+    public int ScrubMilliseconds { get; set; } = 24 * 3_600_000;
+
+    /// <summary>How fast a scrub reads: 8 GB take a quarter of an hour.</summary>
+    public int ScrubBytesPerSecond { get; set; } = 8 << 20;
+
+    /// <summary>Is told the first damage that a read or the scrub finds. Any thread.</summary>
+    public Action<string>? OnDamage { get; set; }
 
     /// <summary>For tests: throws in place of a full disk; the address up to which space is asked for.</summary>
     public Action<long>? BeforeAllocate { get; set; }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using FASTER.core;
 using Loom.Store.Mvcc;
 
@@ -8,70 +7,55 @@ namespace Loom.Store.Storage;
 /// Appends records, each with its checksum, and those that are too large for a page in pieces. The applier's thread, or
 /// another one in its place.
 /// </summary>
-internal sealed class RecordWriter : IDisposable
+internal sealed class RecordWriter(
+    RecordSession session,
+    RecordAddresses addresses,
+    IRecordReads reads,
+    RecordErrors errors
+) : IDisposable
 {
-    private readonly RecordErrors errors;
-    private readonly RecordFunctions functions = new();
-    private byte[] buffer = new byte[4096];
-    private long lastIndex;
-
-    public RecordWriter(FasterKV<StoredKey, SpanByte> store, RecordErrors errors)
-    {
-        this.errors = errors;
-        Session = store.For(functions).NewSession<RecordFunctions>();
-    }
-
     /// <summary>What the next checkpoint waits for.</summary>
-    public ClientSession<StoredKey, SpanByte, long, FoundRecord, int, RecordFunctions> Session { get; }
+    public RecordSession Session => session;
 
-    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex)
+    public void Append(RecordKey key, ReadOnlySpan<byte> record)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(record.Length, RecordPieces.MaxBytes, nameof(record));
-        lastIndex = appliedIndex;
-        if (record.Length > FasterRecordStore.MaxRecordBytes)
+        if (addresses.Find(key) != 0 && reads.TryRead(key, out ReadOnlyMemory<byte> known))
         {
-            RecordPieces.Cut(key, record, (at, piece) => AppendWhole(at, piece));
+            // Replaying a revision writes nothing; other bytes under a revision would be a second truth.
+            if (!known.Span.SequenceEqual(record))
+            {
+                throw new InvalidOperationException($"record {key.Main}.{key.Sub} was written before with other bytes");
+            }
+        }
+        else if (record.Length > FasterRecordStore.MaxRecordBytes)
+        {
+            RecordPieces.Cut(key, record, (at, piece) => AppendStored(at, piece));
         }
         else
         {
-            AppendWhole(key, record);
+            AppendStored(key, record);
         }
     }
 
-    /// <summary>Appends once more what was read from the log: a whole record, or a piece of one.</summary>
-    public void AppendAgain(RecordKey key, ReadOnlySpan<byte> record) => Append(key, record, lastIndex);
-
-    public void Dispose() => Session.Dispose();
-
-    private unsafe void AppendWhole(RecordKey key, ReadOnlySpan<byte> record)
+    /// <summary>Appends what the log holds in one: a whole record, or a piece. An older copy is not read any more.</summary>
+    public unsafe void AppendStored(RecordKey key, ReadOnlySpan<byte> record)
     {
         errors.ThrowIfAny();
-        int length = RecordFunctions.ChecksumBytes + record.Length;
-        if (buffer.Length < length)
-        {
-            buffer = new byte[
-                Math.Min(
-                    Math.Max(length, 2 * buffer.Length),
-                    FasterRecordStore.MaxRecordBytes + RecordFunctions.ChecksumBytes
-                )
-            ];
-        }
-
-        BinaryPrimitives.WriteUInt32LittleEndian(buffer, RecordChecksum.Of(key, record));
-        record.CopyTo(buffer.AsSpan(RecordFunctions.ChecksumBytes));
         StoredKey stored = new(key);
-        fixed (byte* start = buffer)
+        uint checksum = RecordChecksum.Of(key, record);
+        long address = 0;
+        fixed (byte* start = record)
         {
-            SpanByte value = SpanByte.FromFixedSpan(new Span<byte>(start, length));
-            Session.Upsert(ref stored, ref value, 0, lastIndex);
+            SpanByte value = SpanByte.FromPointer(start, sizeof(uint) + record.Length);
+            session.Upsert(ref stored, ref checksum, ref value, ref address);
         }
 
-        if (functions.Conflict)
-        {
-            throw new InvalidOperationException($"record {key.Main}.{key.Sub} was written before with other bytes");
-        }
+        addresses.Set(key, address);
 
         // Upsert may have given a page away whose write failed.
         errors.ThrowIfAny();
     }
+
+    public void Dispose() => session.Dispose();
 }

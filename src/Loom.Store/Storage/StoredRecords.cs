@@ -13,7 +13,6 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
 {
     // Most records are shorter, so one read is enough.
     private const int UsualBytes = 4096;
-    private const int SizeAt = 24;
     private const int MaxOpenFiles = 64;
 
     private readonly string path;
@@ -51,15 +50,15 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         );
         List<RecordKey> keys = [];
         List<long> addresses = [];
-        new RecordLogScan(path, checkpoint.PageBytes, checkpoint.SegmentBytes, LogExtent.Of(name, checkpoint.Log))
-        {
-            Found = (key, address) =>
+        new RecordLogScan(path, checkpoint.PageBytes, checkpoint.SegmentBytes).Run(
+            LogExtent.Of(name, checkpoint),
+            rebuild,
+            (key, address) =>
             {
                 keys.Add(key);
                 addresses.Add(address);
-            },
-        }.Run(rebuild);
-        rebuild.Finish();
+            }
+        );
         return new StoredRecords(path, checkpoint.SegmentBytes, [.. keys], [.. addresses]);
     }
 
@@ -101,11 +100,13 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
     {
         byte[] bytes = new byte[UsualBytes];
         int got = Read(address, bytes);
-        int size = got < LoggedRecord.RecordOffset ? 0 : BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(SizeAt));
-        int needed = LoggedRecord.RecordOffset - RecordFunctions.ChecksumBytes + size;
+        int size =
+            got < LoggedRecord.RecordOffset
+                ? 0
+                : BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(LoggedRecord.SizeOffset));
+        int needed = LoggedRecord.RecordOffset - LoggedRecord.ChecksumBytes + size;
         bool isPossible =
-            size >= RecordFunctions.ChecksumBytes
-            && size <= FasterRecordStore.MaxRecordBytes + RecordFunctions.ChecksumBytes;
+            size >= LoggedRecord.ChecksumBytes && size <= FasterRecordStore.MaxRecordBytes + LoggedRecord.ChecksumBytes;
         if (isPossible && needed > got)
         {
             bytes = new byte[needed];

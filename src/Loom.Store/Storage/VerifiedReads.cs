@@ -1,131 +1,132 @@
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;
 
-/// <summary>Reads whole records: compares each with its checksum, and joins those that are stored in pieces.</summary>
-/// <param name="path">Of the record files, for errors.</param>
+/// <summary>
+/// Reads whole records from memory or the files: compares each with its checksum, and joins those that are stored in
+/// pieces. Any thread.
+/// </summary>
+/// <param name="addresses">Where they are.</param>
+/// <param name="memory">Has the newest.</param>
+/// <param name="disk">Has the others.</param>
 /// <param name="errors">The store's.</param>
-/// <param name="readers">Gives a reader for each call.</param>
-/// <param name="own">
-/// The applier's own reader; null: one of the pool is used. All of the pool may be taken, by reads of a slow disk too,
-/// and every write of this replica would wait for them.
-/// </param>
+/// <param name="damaged">Is told the address and what is wrong there, and gives the exception.</param>
 internal sealed class VerifiedReads(
-    string path,
+    RecordAddresses addresses,
+    MemoryPages memory,
+    DiskReads disk,
     RecordErrors errors,
-    RecordReaderPool readers,
-    RecordReader? own = null
+    Func<long, string, Exception> damaged
 ) : IRecordReads
 {
+    /// <summary>Reads of one caller that wait for the disk together.</summary>
+    private const int Width = 64;
+
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => TryRead(key, null, out record);
 
     public bool TryRead(RecordKey key, byte[]? buffer, out ReadOnlyMemory<byte> record)
     {
-        FoundRecord found;
-        RecordReader reader = Rent();
-        try
+        errors.ThrowIfEnded();
+        record = default;
+        long address = addresses.Find(key);
+        if (address == 0)
         {
-            found = reader.Read(key, buffer);
-            TickAgainIfMissed(reader, key, ref found);
-        }
-        finally
-        {
-            Return(reader);
+            return false;
         }
 
-        errors.ThrowIfAny();
-        Complete(key, ref found);
-        record = found.Record;
-        return found.Found;
+        FoundRecord found = new(buffer);
+        if (!TryReadAtOnce(address, ref found))
+        {
+            found = disk.Await(Begin(address));
+        }
+
+        return TryComplete(key, address, found, out record);
     }
 
     public void ReadMany(ReadOnlySpan<RecordKey> keys, Span<ReadOnlyMemory<byte>> results)
     {
-        Span<FoundRecord> found = new FoundRecord[Math.Min(keys.Length, RecordReader.Width)];
-        for (int at = 0; at < keys.Length; at += RecordReader.Width)
+        errors.ThrowIfEnded();
+        Span<long> places = stackalloc long[Width];
+        for (int at = 0; at < keys.Length; at += Width)
         {
-            ReadOnlySpan<RecordKey> some = keys.Slice(at, Math.Min(RecordReader.Width, keys.Length - at));
-            ReadSome(some, found);
+            // All addresses first: the processor then waits for several cache misses at a time.
+            ReadOnlySpan<RecordKey> some = keys.Slice(at, Math.Min(Width, keys.Length - at));
             for (int i = 0; i < some.Length; i++)
             {
-                results[at + i] = found[i].Record;
+                places[i] = addresses.Find(some[i]);
+                memory.Prefetch(places[i]);
             }
+
+            ReadSome(some, places, results[at..]);
         }
     }
 
-    /// <summary>No more than a reader takes at a time.</summary>
-    private void ReadSome(ReadOnlySpan<RecordKey> keys, Span<FoundRecord> results)
+    private void ReadSome(ReadOnlySpan<RecordKey> keys, ReadOnlySpan<long> places, Span<ReadOnlyMemory<byte>> results)
     {
-        RecordReader reader = Rent();
-        try
-        {
-            reader.Read(keys).CopyTo(results);
-            reader.Clear(keys.Length);
-            for (int i = 0; i < keys.Length; i++)
-            {
-                TickAgainIfMissed(reader, keys[i], ref results[i]);
-            }
-        }
-        finally
-        {
-            Return(reader);
-        }
-
-        errors.ThrowIfAny();
+        Task<FoundRecord>?[]? waiting = null;
         for (int i = 0; i < keys.Length; i++)
         {
-            Complete(keys[i], ref results[i]);
+            FoundRecord found = new(null);
+            if (places[i] == 0)
+            {
+                results[i] = default;
+            }
+            else if (TryReadAtOnce(places[i], ref found))
+            {
+                TryComplete(keys[i], places[i], found, out results[i]);
+            }
+            else
+            {
+                (waiting ??= new Task<FoundRecord>?[keys.Length])[i] = Begin(places[i]);
+            }
+        }
+
+        for (int i = 0; i < waiting?.Length; i++)
+        {
+            if (waiting[i] is { } read)
+            {
+                TryComplete(keys[i], places[i], disk.Await(read), out results[i]);
+            }
         }
     }
 
-    private RecordReader Rent()
-    {
-        errors.ThrowIfAny();
-        return own ?? readers.Rent();
-    }
+    private bool TryReadAtOnce(long address, ref FoundRecord found) =>
+        memory.TryCopy(address, ref found) || disk.TryReadCached(address, ref found);
 
-    private void Return(RecordReader reader)
+    private Task<FoundRecord> Begin(long address)
     {
-        if (own is null)
+        try
         {
-            readers.Return(reader);
+            return disk.Begin(address);
         }
-    }
-
-    /// <summary>FASTER may miss a record whose page is just being given away or compacted; a second look finds it.</summary>
-    private static void TickAgainIfMissed(RecordReader reader, RecordKey key, ref FoundRecord found)
-    {
-        if (!found.Found)
+        catch (ObjectDisposedException)
         {
-            found = reader.Read(key, null);
+            throw NodeErrors.Closed();
         }
     }
 
     /// <summary>Verifies what was found, and joins its pieces.</summary>
-    private void Complete(RecordKey key, ref FoundRecord found)
+    private bool TryComplete(RecordKey key, long address, in FoundRecord found, out ReadOnlyMemory<byte> record)
     {
-        if (!found.Found)
+        if (!found.IsIntact(key))
         {
-            return;
+            // A page whose write failed is no damage. Nor is a file that was given back after the record had moved.
+            errors.ThrowIfEnded();
+            return addresses.Find(key) != address
+                ? TryRead(key, null, out record)
+                : throw damaged(address, $"the checksum of the record {key.Main}.{key.Sub} does not match");
         }
 
-        Verify(key, found);
-        if (RecordPieces.IsHead(found.Bytes))
+        record = found.Record;
+        if (!RecordPieces.IsHead(record.Span))
         {
-            // A piece that is gone: compaction has overtaken the read.
-            found.Found = RecordPieces.TryJoin(key, found.Bytes, this, out byte[] record);
-            (found.Buffer, found.Length) = (record, record.Length);
+            return true;
         }
-    }
 
-    private void Verify(RecordKey key, in FoundRecord found)
-    {
-        if (RecordChecksum.Of(key, found.Bytes) != found.Checksum)
-        {
-            throw new LoomException(
-                LoomErrorCode.Corruption,
-                $"Record {key.Main}.{key.Sub} in {path} is damaged: its checksum does not match. Restart this member: it rebuilds its records from the replicated log."
-            );
-        }
+        // A piece that is gone: compaction has overtaken the read.
+        bool isWhole = RecordPieces.TryJoin(key, record.Span, this, out byte[] joined);
+        record = isWhole ? joined : default;
+        return isWhole;
     }
 }

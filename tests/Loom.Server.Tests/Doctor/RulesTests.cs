@@ -83,6 +83,7 @@ internal sealed class RulesTests
         ("few inodes", p => p["b"].Disk!.FreeInodes = 99, "Warning disk-low b"),
         ("no inodes", p => p["b"].Disk!.FreeInodes = 0, "Critical disk-full b"),
         ("import runs", p => p["b"].IsImporting = true, "Warning import-unfinished"),
+        ("a record file is damaged", p => p["b"].RecordDamage = "hlog.log.3 is damaged.", "Critical records-damaged b"),
         ("backups fail", p => p["b"].BackupProblem = "No space.", "Warning backup-fails b"),
         ("file system hangs", p => p["b"].Disk = null, "Warning disk-unreadable b"),
         ("flush at the limit", p => p["b"].FlushMilliseconds = 50, ""),

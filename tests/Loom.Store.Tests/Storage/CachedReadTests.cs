@@ -22,7 +22,7 @@ public sealed class CachedReadTests
         File.WriteAllBytes(path, bytes);
         using SafeFileHandle file = File.OpenHandle(path);
         byte[] read = new byte[1000];
-        Assert.That(TryRead(file, 3000, read), "this kernel and file system answer from the page cache");
+        Assert.That(CachedRead.TryRead(file, 3000, read), "this kernel and file system answer from the page cache");
         Assert.That(read, Is.EqualTo(bytes[3000..4000]));
     }
 
@@ -32,15 +32,7 @@ public sealed class CachedReadTests
     {
         File.WriteAllBytes(path, new byte[1000]);
         using SafeFileHandle file = File.OpenHandle(path);
-        Assert.That(TryRead(file, 900, new byte[200]), Is.False);
-        Assert.That(TryRead(file, 900, new byte[100]), "and the reads after it are as before");
-    }
-
-    private static unsafe bool TryRead(SafeFileHandle file, long at, byte[] target)
-    {
-        fixed (byte* start = target)
-        {
-            return CachedRead.TryRead(file, at, (IntPtr)start, target.Length);
-        }
+        Assert.That(CachedRead.TryRead(file, 900, new byte[200]), Is.False);
+        Assert.That(CachedRead.TryRead(file, 900, new byte[100]), "and the reads after it are as before");
     }
 }

@@ -64,7 +64,7 @@ internal sealed class CheckpointDamageTests
         CheckpointFile checkpoint = files.Read(new(index));
         string path = Directory.GetFiles(Live, "hlog.log.0", SearchOption.AllDirectories).Single();
         byte[] whole = File.ReadAllBytes(path);
-        LogExtent extent = LogExtent.Of("", checkpoint.Log);
+        LogExtent extent = LogExtent.Of("", checkpoint);
         int found = 0,
             harmless = 0;
 
@@ -114,7 +114,7 @@ internal sealed class CheckpointDamageTests
                 .ThenBy(path => path, StringComparer.Ordinal),
         ];
         Assert.That(segments, Has.Length.GreaterThan(3));
-        LogExtent extent = LogExtent.Of("", checkpoint.Log);
+        LogExtent extent = LogExtent.Of("", checkpoint);
         string log = segments[0][..^2];
         Random random = new(5);
         for (int i = 0; i < TestRun.Samples(40); i++)
@@ -152,6 +152,7 @@ internal sealed class CheckpointDamageTests
         RecordStoreOptions tiny = new()
         {
             IndexBytes = 1 << 14,
+            KeepsChains = () => true,
             MemoryBytes = 16 << 20,
             PageBytes = 4 << 20,
             SegmentBytes = 16 << 20,
@@ -162,7 +163,7 @@ internal sealed class CheckpointDamageTests
         string path = Directory.GetFiles(Live, "hlog.log.0", SearchOption.AllDirectories).Single();
         byte[] whole = File.ReadAllBytes(path);
         List<int> linked = [];
-        LogExtent extent = LogExtent.Of("", checkpoint.Log);
+        LogExtent extent = LogExtent.Of("", checkpoint);
         for (int at = (int)extent.Begin; at < extent.End && linked.Count < 3; )
         {
             ulong word = BinaryPrimitives.ReadUInt64LittleEndian(whole.AsSpan(at));
@@ -197,13 +198,10 @@ internal sealed class CheckpointDamageTests
         IndexRebuild rebuild = new(header);
         try
         {
-            new RecordLogScan(
-                Path.ChangeExtension(segment, null),
-                checkpoint.PageBytes,
-                checkpoint.SegmentBytes,
-                LogExtent.Of("", checkpoint.Log)
-            ).Run(rebuild);
-            rebuild.Finish();
+            new RecordLogScan(Path.ChangeExtension(segment, null), checkpoint.PageBytes, checkpoint.SegmentBytes).Run(
+                LogExtent.Of("", checkpoint),
+                rebuild
+            );
             return true;
         }
         catch (LoomException e) when (e.Code == LoomErrorCode.Corruption)

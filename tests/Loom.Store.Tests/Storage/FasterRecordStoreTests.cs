@@ -337,7 +337,7 @@ public sealed class FasterRecordStoreTests
         FasterRecordStore store = OpenWithColdRecords(null);
         using ManualResetEventSlim disk = new();
         using ManualResetEventSlim entered = new();
-        store.Device.BeforeRead = () =>
+        store.Disk.BeforeRead = () =>
         {
             entered.Set();
             disk.Wait();
@@ -359,9 +359,14 @@ public sealed class FasterRecordStoreTests
     {
         using FasterRecordStore store = OpenWithColdRecords(null);
         using ManualResetEventSlim disk = new();
-        store.Device.BeforeRead = disk.Wait;
+        int held = 0;
+        store.Disk.BeforeRead = () =>
+        {
+            Interlocked.Increment(ref held);
+            disk.Wait();
+        };
 
-        // More than there are places for.
+        // More than there are threads for.
         Task[] readers =
         [
             .. Enumerable
@@ -372,9 +377,9 @@ public sealed class FasterRecordStoreTests
         ];
         try
         {
-            Assert.That(() => RecordReaderPool.FreePlaces, Is.Zero.After(60_000, 5));
+            Assert.That(() => Volatile.Read(ref held), Is.EqualTo(16).After(60_000, 5));
             Task<bool> own = Task.Factory.StartNew(
-                () => store.WriterReads.TryRead(Key(40_000), out _),
+                () => store.TryRead(Key(40_000), out _),
                 TaskCreationOptions.LongRunning
             );
             Assert.That(own.Wait(60_000) && own.Result, Is.True);

@@ -1,4 +1,3 @@
-using Loom.Store.Mvcc;
 using Loom.Store.Storage;
 using NUnit.Framework;
 
@@ -90,57 +89,29 @@ internal sealed class FenceTests
         reader.Join();
     }
 
-    // Method: a reader stays inside, so that the checkpoint cannot begin; another one comes. Readers that keep coming
-    // would else hold FASTER in each of its phases.
+    // Readers used to stay inside of FASTER, where they held up the checkpoint and with it every write.
     [Test]
-    public void Who_reads_while_a_checkpoint_begins_waits_until_it_has()
+    public void A_reader_that_waits_for_the_disk_holds_up_no_checkpoint()
     {
         using CheckpointDirectory live = new(root);
-        live.ApplyMixed(50);
-        using ManualResetEventSlim inside = new(),
-            leave = new();
-        Thread first = new(() =>
-            live.Records.ActInside(() =>
-            {
-                inside.Set();
-                leave.Wait();
-            })
-        );
-        first.Start();
-        inside.Wait();
-        Exception? failure = null;
-        Thread applier = new(() => failure = live.BeginCheckpoint().Task.GetAwaiter().GetResult());
-        applier.Start();
-        Assert.That(() => live.Records.HoldsReaders, Is.True.After(60_000, 1));
-        Task read = Task.Run(() => live.Records.TryRead(new(2, 0), out _));
-        Assert.That(read.Wait(200), Is.False);
-        leave.Set();
-        applier.Join();
-        first.Join();
-        read.GetAwaiter().GetResult();
-        Assert.That(failure, Is.Null);
-    }
-
-    // A range of large values used to be copied in one go: for seconds, beside others, and no checkpoint could begin
-    // meanwhile.
-    [Test]
-    public void A_read_of_large_records_leaves_FASTER_after_each()
-    {
-        using CheckpointDirectory live = new(root);
-        for (int i = 0; i < 30; i++)
+        for (int i = 0; i < 100; i++)
         {
             live.Put(i, 256 << 10);
         }
 
-        // Of 30 records the older ones are on the disk, the newer ones in memory.
-        RecordKey[] keys = [.. Enumerable.Range(0, 30).Select(i => new RecordKey(2 + i, 0))];
-        Assert.That(live.Records.CountStays(keys), Is.GreaterThanOrEqualTo(30));
-        RecordKey[] small = [.. Enumerable.Range(0, 60).Select(i => new RecordKey(live.Machine.Revision + 1 + i, 0))];
-        for (int i = 0; i < 60; i++)
+        using ManualResetEventSlim waits = new(),
+            disk = new();
+        live.Records.Disk.BeforeRead = () =>
         {
-            live.Put(100 + i, 100);
-        }
-
-        Assert.That(live.Records.CountStays(small), Is.EqualTo(1));
+            waits.Set();
+            disk.Wait();
+        };
+        Task<bool> read = Task.Run(() => live.Records.TryRead(new(2, 0), out _));
+        waits.Wait();
+        live.Checkpoint();
+        live.Put(0);
+        Assert.That(read.IsCompleted, Is.False);
+        disk.Set();
+        Assert.That(read.GetAwaiter().GetResult());
     }
 }

@@ -1,0 +1,121 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace Loom.Store.Storage;
+
+/// <summary>
+/// Reads records from the files, by their address. What the kernel has in its cache, the caller reads by itself. For
+/// the rest it waits for one of at most 16 threads, none of them from the pool (N3).
+/// </summary>
+internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentBytes, RecordErrors errors)
+{
+    // Most records are shorter, so one read is enough.
+    private const int UsualBytes = 512;
+
+    // Watchdog of N3: nothing ends for this long = the disk does not respond, and the replica ends itself. In waits of a
+    // second: time in which the process was stopped counts for one.
+    private const int TimeoutSeconds = 10;
+
+    // While other reads end the disk is slow or busy, not hanging.
+    private const int BusyTimeoutSeconds = 60;
+
+    private readonly RecordThreads threads = new("loom-records-read", 16, errors);
+    private long ended;
+
+    /// <summary>For tests: blocks in place of the disk.</summary>
+    internal Action? BeforeRead { get; set; }
+
+    /// <summary>False: the read has to wait for the disk.</summary>
+    public bool TryReadCached(long address, ref FoundRecord found) =>
+        BeforeRead is null && Read(address, ref found, mayWait: false);
+
+    /// <summary>Begins a read that may wait for the disk. The caller has at most 64 of them under way.</summary>
+    /// <exception cref="ObjectDisposedException">The store is closed.</exception>
+    public Task<FoundRecord> Begin(long address)
+    {
+        TaskCompletionSource<FoundRecord> done = new();
+        threads.Post(() =>
+        {
+            FoundRecord found = new(null);
+            try
+            {
+                BeforeRead?.Invoke();
+                Read(address, ref found, mayWait: true);
+            }
+            catch (IOException e)
+            {
+                errors.Report(new IOException($"read {files.Describe(address)}: {e.Message}", e));
+            }
+
+            Interlocked.Increment(ref ended);
+            done.SetResult(found);
+        });
+        return done.Task;
+    }
+
+    /// <exception cref="LoomException">Failed: the disk hangs, or has failed.</exception>
+    public FoundRecord Await(Task<FoundRecord> read)
+    {
+        long before = Volatile.Read(ref ended);
+#pragma warning disable VSTHRD002, RS0030 // A thread of our own completes it, and a local read is synchronous.
+        for (int waited = 0, silent = 0; !read.Wait(1000); waited++)
+        {
+            long now = Volatile.Read(ref ended);
+            (silent, before) = (now == before ? silent + 1 : 0, now);
+            if (silent >= TimeoutSeconds || waited >= BusyTimeoutSeconds)
+            {
+                errors.Report(new IOException("a read of a record did not end"));
+            }
+
+            errors.ThrowIfAny();
+        }
+
+        return read.Result;
+#pragma warning restore VSTHRD002, RS0030
+    }
+
+    /// <summary>Finishes what was asked for. False: a thread hangs in the disk.</summary>
+    public bool Stop(long untilTicks) => threads.Stop(untilTicks);
+
+    /// <summary>Of a file that is gone or too short, what is found is not intact.</summary>
+    private bool Read(long address, ref FoundRecord found, bool mayWait)
+    {
+        long at = address % segmentBytes;
+        int room = pageBytes - (int)(address % pageBytes);
+        Span<byte> first = stackalloc byte[Math.Min(UsualBytes, room)];
+        try
+        {
+            SafeFileHandle? file = files.Find((int)(address / segmentBytes));
+            int got = file is null ? 0 : Fill(file, at, first, mayWait);
+            if (got < 0)
+            {
+                return false;
+            }
+
+            Span<byte> rest = found.Take(first[..got], room);
+            return rest.IsEmpty || Fill(file!, at + got, rest, mayWait) >= 0;
+        }
+        catch (ObjectDisposedException)
+        {
+            // The file was deleted or closed meanwhile. The caller finds out which.
+            found = new(null);
+            return true;
+        }
+    }
+
+    /// <summary>How many bytes the file has there. -1: that takes the disk.</summary>
+    private static int Fill(SafeFileHandle file, long at, Span<byte> target, bool mayWait)
+    {
+        if (!mayWait)
+        {
+            return CachedRead.TryRead(file, at, target) ? target.Length : -1;
+        }
+
+        int got = 0;
+        for (int read = -1; got < target.Length && read != 0; got += read)
+        {
+            read = RandomAccess.Read(file, target[got..], at + got);
+        }
+
+        return got;
+    }
+}

@@ -1,0 +1,179 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Loom.Raft.Platform;
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.Storage;
+
+/// <summary>What a start needs of a record, and where the record stands. The key is valid during the call only.</summary>
+internal delegate void RecordVisitor(long address, RecordKey at, in RecordHeader header, RecordMark mark);
+
+/// <summary>
+/// The bytes of a hint file: all of one record file but the values. Little-endian; a number has seven bits in each
+/// byte, and a signed one has its sign in the lowest bit.
+/// <code>
+/// 0 "LMHT" | 4 u32 version = 1 | 8 u32 CRC-32C of all other bytes | 12 i64 first address | 20 i64 address of the end
+/// 28 for each record:
+///    (address - that before) / 8 | signed main - that before | signed sub | u8 flags: 1 tombstone, 2 lease
+///    bytes that the key shares with that before | bytes that follow | they
+///    signed main - create | version | i64 lease, if it has one | bytes of the whole record | u64 its hash
+/// </code>
+/// </summary>
+internal sealed class HintCodec
+{
+    private const int HeaderBytes = 28;
+    private const int Version = 1;
+    private const byte Tombstone = 1;
+    private const byte HasLease = 2;
+
+    // Eight numbers of ten bytes at most, the flags, the lease and the hash.
+    private const int MostBesideKey = 97;
+
+    private readonly ArrayBufferWriter<byte> bytes = new();
+    private byte[] key = new byte[256];
+    private int keyLength;
+    private long address;
+    private long main;
+
+    /// <summary>Begins a file for the records of an extent.</summary>
+    public void Begin(long from, long until)
+    {
+        bytes.ResetWrittenCount();
+        Span<byte> head = bytes.GetSpan(HeaderBytes);
+        "LMHT"u8.CopyTo(head);
+        BinaryPrimitives.WriteInt32LittleEndian(head[4..], Version);
+        BinaryPrimitives.WriteInt64LittleEndian(head[12..], from);
+        BinaryPrimitives.WriteInt64LittleEndian(head[20..], until);
+        bytes.Advance(HeaderBytes);
+        (address, main, keyLength) = (from, 0, 0);
+    }
+
+    /// <summary>In the order of their addresses.</summary>
+    public void Add(long place, RecordKey at, in RecordHeader header, RecordMark mark)
+    {
+        int shared = header.Key.CommonPrefixLength(key.AsSpan(0, keyLength));
+        ReadOnlySpan<byte> own = header.Key[shared..];
+        Span<byte> room = bytes.GetSpan(MostBesideKey + own.Length);
+        Span<byte> rest = room;
+        Put(ref rest, (ulong)(place - address) / 8);
+        Put(ref rest, Signed(at.Main - main));
+        Put(ref rest, Signed(at.Sub));
+        Put(ref rest, (header.IsTombstone ? Tombstone : 0u) | (header.Lease != 0 ? HasLease : 0u));
+        Put(ref rest, (ulong)shared);
+        Put(ref rest, (ulong)own.Length);
+        own.CopyTo(rest);
+        rest = rest[own.Length..];
+        Put(ref rest, Signed(at.Main - header.Create));
+        Put(ref rest, (ulong)header.Version);
+        if (header.Lease != 0)
+        {
+            PutWord(ref rest, (ulong)header.Lease);
+        }
+
+        Put(ref rest, (ulong)mark.Bytes);
+        PutWord(ref rest, mark.Hash);
+        bytes.Advance(room.Length - rest.Length);
+        (address, main) = (place, at.Main);
+        SetKey(shared, own);
+    }
+
+    /// <summary>The file; valid until the next one begins.</summary>
+    public ReadOnlySpan<byte> Complete()
+    {
+        Span<byte> file = System.Runtime.InteropServices.MemoryMarshal.AsMemory(bytes.WrittenMemory).Span;
+        BinaryPrimitives.WriteUInt32LittleEndian(file[8..], Crc32C.OfHeader(file));
+        return file;
+    }
+
+    /// <summary>Whether a file is whole, and holds the records from an address to the end of their file.</summary>
+    public static bool Covers(ReadOnlySpan<byte> file, long from, long until) =>
+        file.Length >= HeaderBytes
+        && file.StartsWith("LMHT"u8)
+        && BinaryPrimitives.ReadInt32LittleEndian(file[4..]) == Version
+        && BinaryPrimitives.ReadUInt32LittleEndian(file[8..]) == Crc32C.OfHeader(file)
+        && BinaryPrimitives.ReadInt64LittleEndian(file[12..]) <= from
+        && BinaryPrimitives.ReadInt64LittleEndian(file[20..]) == until;
+
+    /// <summary>Shows the records from an address on, of a file that <see cref="Covers"/> them.</summary>
+    public void Read(ReadOnlySpan<byte> file, long from, RecordVisitor visit)
+    {
+        (address, main, keyLength) = (BinaryPrimitives.ReadInt64LittleEndian(file[12..]), 0, 0);
+        for (ReadOnlySpan<byte> rest = file[HeaderBytes..]; !rest.IsEmpty; )
+        {
+            address += (long)Take(ref rest) * 8;
+            main += TakeSigned(ref rest);
+            RecordKey at = new(main, (int)TakeSigned(ref rest));
+            ulong flags = Take(ref rest);
+            (int shared, int own) = ((int)Take(ref rest), (int)Take(ref rest));
+            SetKey(shared, rest[..own]);
+            rest = rest[own..];
+            (long create, long version) = (main - TakeSigned(ref rest), (long)Take(ref rest));
+            long lease = (flags & HasLease) != 0 ? (long)TakeWord(ref rest) : 0;
+            int length = (int)Take(ref rest);
+            RecordMark mark = new(TakeWord(ref rest), length, lease != 0);
+            if (address >= from)
+            {
+                RecordHeader header = new(key.AsSpan(0, keyLength), (flags & Tombstone) != 0, create, version, lease);
+                visit(address, at, header, mark);
+            }
+        }
+    }
+
+    private void SetKey(int shared, ReadOnlySpan<byte> own)
+    {
+        keyLength = shared + own.Length;
+        if (key.Length < keyLength)
+        {
+            Array.Resize(ref key, 2 * keyLength);
+        }
+
+        own.CopyTo(key.AsSpan(shared));
+    }
+
+    private static ulong Signed(long number) => (ulong)((number << 1) ^ (number >> 63));
+
+    private static long TakeSigned(ref ReadOnlySpan<byte> rest)
+    {
+        ulong number = Take(ref rest);
+        return (long)(number >> 1) ^ -(long)(number & 1);
+    }
+
+    private static void Put(ref Span<byte> rest, ulong number)
+    {
+        int length = 0;
+        for (; number >= 0x80; number >>= 7)
+        {
+            rest[length++] = (byte)(number | 0x80);
+        }
+
+        rest[length] = (byte)number;
+        rest = rest[(length + 1)..];
+    }
+
+    private static ulong Take(ref ReadOnlySpan<byte> rest)
+    {
+        ulong number = 0;
+        for (int length = 0; ; length++)
+        {
+            number |= (rest[length] & 0x7FUL) << (7 * length);
+            if (rest[length] < 0x80)
+            {
+                rest = rest[(length + 1)..];
+                return number;
+            }
+        }
+    }
+
+    private static void PutWord(ref Span<byte> rest, ulong word)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(rest, word);
+        rest = rest[sizeof(ulong)..];
+    }
+
+    private static ulong TakeWord(ref ReadOnlySpan<byte> rest)
+    {
+        ulong word = BinaryPrimitives.ReadUInt64LittleEndian(rest);
+        rest = rest[sizeof(ulong)..];
+        return word;
+    }
+}

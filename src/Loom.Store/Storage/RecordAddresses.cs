@@ -1,0 +1,155 @@
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.Storage;
+
+/// <summary>
+/// Where each record stands in the log. One writer; readers from any thread, without locks. It takes 20 to 40 bytes
+/// for each record, and grows with them.
+/// </summary>
+/// <remarks>
+/// A hash table with open addressing, in parts, so that growing copies only one small part at a time. Four records
+/// that follow each other share 64 bytes: the writer misses the processor's cache once for all of them. A slot whose
+/// address lies below <see cref="Begin"/> is free.
+/// </remarks>
+internal sealed class RecordAddresses
+{
+    private const int Parts = 256;
+    private const int Group = 4;
+    private const int SubBits = 16;
+
+    private static readonly Slot[] Empty = new Slot[Group];
+
+    private readonly Slot[][] parts = [.. Enumerable.Repeat(Empty, Parts)];
+
+    // Of each place in a group apart: a search stays at one place, and must meet a slot that was never used.
+    private readonly int[] used = new int[Parts * Group];
+    private long begin = 1;
+
+    /// <summary>Where the log begins: what stood below is gone. It only rises.</summary>
+    public long Begin
+    {
+        get => Volatile.Read(ref begin);
+        set => Volatile.Write(ref begin, value);
+    }
+
+    /// <summary>The address of a record; 0: there is none.</summary>
+    /// <remarks>
+    /// The record may move meanwhile, and one that is just being set may show another's address. So a reader that finds
+    /// no intact record there asks again.
+    /// </remarks>
+    public long Find(RecordKey key)
+    {
+        (long id, ushort sub) = Split(key);
+        ulong hash = Hash(id, sub);
+
+        // The begin first: a record moves before the begin passes it, so an address below this one has no successor.
+        long least = Begin;
+        Slot[] slots = Volatile.Read(ref parts[PartOf(hash)]);
+        for (int at = First(hash, id, sub, slots); ; at = Next(at, slots))
+        {
+            long word = Volatile.Read(ref slots[at].Word);
+            if (word == 0)
+            {
+                return 0;
+            }
+
+            if ((ushort)word == sub && Volatile.Read(ref slots[at].Id) == id)
+            {
+                return AddressIn(word) >= least ? AddressIn(word) : 0;
+            }
+        }
+    }
+
+    /// <summary>The writer: a record stands at an address, for the first time or instead of an older one.</summary>
+    public void Set(RecordKey key, long address)
+    {
+        (long id, ushort sub) = Split(key);
+        ulong hash = Hash(id, sub);
+        int part = PartOf(hash);
+        ref int count = ref used[(part * Group) + PlaceOf(id, sub)];
+        if (count >= parts[part].Length / Group * 4 / 5)
+        {
+            Rebuild(part);
+        }
+
+        ref Slot slot = ref SlotFor(parts[part], hash, id, sub);
+        count += slot.Word == 0 ? 1 : 0;
+        Volatile.Write(ref slot.Id, id);
+        Volatile.Write(ref slot.Word, (address << SubBits) | sub);
+    }
+
+    /// <summary>The slot that a record has; else the first free one on its way.</summary>
+    private ref Slot SlotFor(Slot[] slots, ulong hash, long id, ushort sub)
+    {
+        int free = -1;
+        for (int at = First(hash, id, sub, slots); ; at = Next(at, slots))
+        {
+            ref Slot slot = ref slots[at];
+            if (slot.Word == 0)
+            {
+                return ref slots[free < 0 ? at : free];
+            }
+
+            if (slot.Id == id && (ushort)slot.Word == sub)
+            {
+                return ref slot;
+            }
+
+            free = free < 0 && AddressIn(slot.Word) < begin ? at : free;
+        }
+    }
+
+    /// <summary>Copies what is not free into an array that it fills to two fifths. Readers stay in the old one.</summary>
+    private void Rebuild(int part)
+    {
+        Span<int> counts = used.AsSpan(part * Group, Group);
+        counts.Clear();
+        Slot[] old = parts[part];
+        for (int at = 0; at < old.Length; at++)
+        {
+            counts[at % Group] += AddressIn(old[at].Word) >= begin ? 1 : 0;
+        }
+
+        int most = Math.Max(Math.Max(counts[0], counts[1]), Math.Max(counts[2], counts[3]));
+        Slot[] slots = new Slot[((most * 5 / 2) + 4) * Group];
+        foreach (Slot slot in old)
+        {
+            if (AddressIn(slot.Word) >= begin)
+            {
+                SlotFor(slots, Hash(slot.Id, (ushort)slot.Word), slot.Id, (ushort)slot.Word) = slot;
+            }
+        }
+
+        Volatile.Write(ref parts[part], slots);
+    }
+
+    /// <summary>
+    /// A key in 80 bits. Two keys give the same only if their revisions differ by a multiple of 2^48. Even then the
+    /// checksum would refuse the other one's record.
+    /// </summary>
+    private static (long Id, ushort Sub) Split(RecordKey key) =>
+        (unchecked(key.Main + ((long)(key.Sub >> SubBits) << 48)), (ushort)key.Sub);
+
+    /// <summary>The same for four single writes in a row, and for four changes of one transaction.</summary>
+    private static ulong Hash(long id, ushort sub) =>
+        (sub == 0 ? (ulong)id / Group : ((ulong)id * 0xBF58476D1CE4E5B9) + ((uint)sub / Group)) * 0x9E3779B97F4A7C15;
+
+    private static int PartOf(ulong hash) => (int)(hash >> 56);
+
+    private static int PlaceOf(long id, ushort sub) => (int)(id + sub) & (Group - 1);
+
+    private static int First(ulong hash, long id, ushort sub, Slot[] slots) =>
+        ((int)(((uint)(hash >> 24) * (ulong)(slots.Length / Group)) >> 32) * Group) + PlaceOf(id, sub);
+
+    private static int Next(int at, Slot[] slots) => at + Group < slots.Length ? at + Group : at % Group;
+
+    private static long AddressIn(long word) => word >>> SubBits;
+
+    private struct Slot
+    {
+        public long Id;
+
+        /// <summary>The address, and below it the low bits of the sub revision. 0: never used.</summary>
+        public long Word;
+    }
+}
