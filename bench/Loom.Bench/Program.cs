@@ -79,6 +79,7 @@ internal static class Program
             Cluster(commandLine, output, root),
             EmbeddedRun.Create(commandLine, output, root),
             ImportRun.Create(commandLine, output, root),
+            LargeRun.Create(commandLine, output, root),
             Simple(
                 "kill-test",
                 "kill -9 of a follower and the leader: acknowledged writes lost by stock DotNext Raft and by Loom",
@@ -134,8 +135,9 @@ internal static class Program
                 "resident memory, idle and with keys",
                 output,
                 root,
-                new Option<int>("--keys") { DefaultValueFactory = _ => 100_000 },
-                (keys, o, r, token) => MemoryRun.RunAsync(keys, 256, r, Output(o, "memory"), commandLine, token)
+                new Option<string>("--keys") { DefaultValueFactory = _ => "12000,100000" },
+                (keys, o, r, token) =>
+                    MemoryRun.RunAsync(Numbers(keys), 256, r, Output(o, "memory"), commandLine, token)
             ),
             Simple(
                 "wan",

@@ -101,6 +101,13 @@ internal sealed partial class ChildProcess : IDisposable
         return 0;
     }
 
+    /// <summary>A counter of <c>/proc/PID/io</c>.</summary>
+    public long Io(string name) =>
+        long.Parse(
+            File.ReadLines($"/proc/{process.Id}/io").Select(line => line.Split(':')).First(line => line[0] == name)[1],
+            CultureInfo.InvariantCulture
+        );
+
     /// <summary>kill -9.</summary>
     public void Kill()
     {

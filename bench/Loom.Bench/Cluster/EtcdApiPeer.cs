@@ -176,23 +176,36 @@ internal abstract class EtcdApiPeer(string root) : IPeer
         throw new InvalidOperationException($"{Name}: no leader; see {root}");
     }
 
-    public async Task LoadKeysAsync(int keys, int valueSize, CancellationToken cancellationToken)
+    public Task LoadKeysAsync(int keys, int valueSize, CancellationToken cancellationToken) =>
+        LoadKeysAsync(0, keys, valueSize, isShuffled: false, cancellationToken);
+
+    /// <summary>Puts the keys from the number <paramref name="first"/> on, until there are <paramref name="keys"/>.</summary>
+    public async Task LoadKeysAsync(
+        int first,
+        int keys,
+        int valueSize,
+        bool isShuffled,
+        CancellationToken cancellationToken
+    )
     {
+        // A prime above every count of keys: its multiples meet each key once.
+        long step = isShuffled ? 2_654_435_761 : 1;
+        int size = Math.Clamp((1 << 20) / valueSize, 1, 100);
         GrpcChannel[] channels = [.. (Entrances ?? [0, 1, 2]).Select(i => Open(Endpoints[i]))];
         KV.KVClient[] clients = [.. channels.Select(channel => new KV.KVClient(channel))];
         ByteString value = ByteString.CopyFrom(new byte[valueSize]);
         await Parallel.ForEachAsync(
-            Enumerable.Range(0, (keys + 99) / 100),
+            Enumerable.Range(0, (keys - first + size - 1) / size),
             new ParallelOptions { MaxDegreeOfParallelism = 8, CancellationToken = cancellationToken },
             async (batch, token) =>
             {
                 TxnRequest txn = new();
-                for (int k = batch * 100; k < Math.Min(keys, (batch + 1) * 100); k++)
+                for (int k = first + (batch * size); k < Math.Min(keys, first + ((batch + 1) * size)); k++)
                 {
                     txn.Success.Add(
                         new RequestOp
                         {
-                            RequestPut = new PutRequest { Key = Key(k), Value = value },
+                            RequestPut = new PutRequest { Key = Key((int)(k * step % keys)), Value = value },
                         }
                     );
                 }

@@ -10,7 +10,9 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
 {
     private static readonly string[] Datacenters = ["east", "west", "south"];
 
-    /// <summary>How many standbys there are beside the three voters, in the datacenters by turns.</summary>
+    public int Voters { get; init; } = Datacenters.Length;
+
+    /// <summary>How many standbys there are beside the voters, in the datacenters by turns.</summary>
     public int Standbys { get; init; }
 
     /// <summary>The build that runs; null: today's.</summary>
@@ -24,7 +26,7 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
 
     public override string Name => Title;
 
-    protected override int Count => Datacenters.Length + Standbys;
+    protected override int Count => Voters + Standbys;
 
     public static string DatacenterOf(int index) => Datacenters[index % Datacenters.Length];
 
@@ -40,7 +42,7 @@ internal sealed class LoomNodePeer(string root, int[]? wan = null, string[]? ext
         string cluster = string.Join(
             ',',
             advertised.Select(
-                (p, i) => $"n{i + 1}@{DatacenterOf(i)}{(i < Datacenters.Length ? "" : "/standby")}=http://127.0.0.1:{p}"
+                (p, i) => $"n{i + 1}@{DatacenterOf(i)}{(i < Voters ? "" : "/standby")}=http://127.0.0.1:{p}"
             )
         );
         List<string> arguments =

@@ -13,7 +13,7 @@ internal static class MemoryRun
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
 
     public static async Task<int> RunAsync(
-        int keys,
+        int[] keys,
         int valueSize,
         string root,
         string output,
@@ -30,12 +30,14 @@ internal static class MemoryRun
             )
             .AppendLine();
         StringBuilder table = new();
+        IEnumerable<string> loads = keys.Select(count =>
+            string.Create(CultureInfo.InvariantCulture, $" {count:N0} keys of {valueSize} B: MiB |")
+        );
         table
             .AppendLine(
-                CultureInfo.InvariantCulture,
-                $"| peer | idle: CPU, % of a core | idle: switches a second | idle: MiB | {keys:N0} keys of {valueSize} B: MiB |"
+                "| peer | idle: CPU, % of a core | idle: switches a second | idle: MiB |" + string.Concat(loads)
             )
-            .AppendLine("|---|---|---|---|---|");
+            .AppendLine(string.Concat(Enumerable.Repeat("|---", 4 + keys.Length)) + "|");
         foreach (
             EtcdApiPeer peer in new EtcdApiPeer[]
             {
@@ -49,11 +51,15 @@ internal static class MemoryRun
                 await peer.StartAsync(token);
                 await Task.Delay(Settling, token);
                 ServerUse idle = await RestAsync(peer, token);
-                await peer.LoadKeysAsync(keys, valueSize, token);
-                await Task.Delay(Settling, token);
-                ServerUse loaded = await RestAsync(peer, token);
                 string row =
-                    $"| {peer.Name} | {Each(idle.CpuSeconds, 100 / idle.Seconds, "0.00")} | {Each(idle.Switches, 1 / idle.Seconds, "0")} | {Each(idle.ResidentBytes, 1.0 / (1 << 20), "0")} | {Each(loaded.ResidentBytes, 1.0 / (1 << 20), "0")} |";
+                    $"| {peer.Name} | {Each(idle.CpuSeconds, 100 / idle.Seconds, "0.00")} | {Each(idle.Switches, 1 / idle.Seconds, "0")} | {Resident(idle)} |";
+                for (int i = 0; i < keys.Length; i++)
+                {
+                    await peer.LoadKeysAsync(i == 0 ? 0 : keys[i - 1], keys[i], valueSize, isShuffled: false, token);
+                    await Task.Delay(Settling, token);
+                    row += $" {Resident(await RestAsync(peer, token))} |";
+                }
+
                 table.AppendLine(row);
                 Console.Error.WriteLine(row);
             }
@@ -73,6 +79,8 @@ internal static class MemoryRun
         await Task.Delay(Rest, token);
         return await meter.StopAsync();
     }
+
+    private static string Resident(ServerUse use) => Each(use.ResidentBytes, 1.0 / (1 << 20), "0");
 
     private static string Each<T>(IEnumerable<T> members, double factor, string format)
         where T : System.Numerics.INumber<T> =>

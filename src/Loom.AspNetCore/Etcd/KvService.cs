@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
+using Loom.Store.Mvcc;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.AspNetCore.Etcd;
@@ -17,17 +18,26 @@ internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimit
     public override async Task<Wire.RangeResponse> Range(Wire.RangeRequest request, ServerCallContext context)
     {
         ILoomReplica store = callers.For(context);
-        RangeQuery query = RequestTranslation.Range(request, ResponseBudget.SmallBytes);
-        RangeResult result;
+        RangeQuery query = RequestTranslation.Range(request, ResponseBudget.PageBytes);
+        RangeResult? result = null;
+        long bytes;
         try
         {
             result = await ReadAsync(context, request.Serializable, (store, query), static (read, consistency) =>
                 read.store.RangeAsync(read.query, consistency, CancellationToken.None)
             );
+            bytes = ResponseBound.BytesOf(result.Pairs);
         }
         catch (ResponseTooLargeException large)
         {
-            result = await ReadLargeAsync(store, query, large.Bytes, context);
+            bytes = large.Bytes;
+        }
+
+        if (result is null || !responses.TryHold(context.GetHttpContext().Response, bytes))
+        {
+            // A call that waits for memory holds none.
+            result = null;
+            result = await ReadLargeAsync(store, query, bytes, context);
         }
 
         Wire.RangeResponse response = new() { Header = headers.At(result.Revision) };

@@ -23,8 +23,8 @@ internal sealed class PacedResponse(IHttpResponseBodyFeature body, TimeSpan time
     // Below .NET's limit for large objects, so that a piece is collected soon.
     private const int PieceBytes = 64 * 1024;
 
-    // No time is taken for less: most responses and events are smaller, and the server's own buffers hold them.
-    private const int SmallBytes = 16 * 1024;
+    /// <summary>No time is taken for less: most responses and events are smaller, and the server's own buffers hold them.</summary>
+    public const int SmallBytes = 16 * 1024;
 
     private readonly PipeWriter direct = body.Writer;
     private readonly Queue<ReadOnlyMemory<byte>> pieces = new(0);

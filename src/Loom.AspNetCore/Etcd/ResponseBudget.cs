@@ -28,6 +28,12 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     /// <summary>A response that holds no more than this is small.</summary>
     public const int SmallBytes = 64 << 10;
 
+    /// <summary>
+    /// A range of up to so many bytes is read first, and asks for its memory afterwards (<see cref="TryHold"/>). Only as
+    /// many are read at a time as the pool has threads.
+    /// </summary>
+    public const int PageBytes = 256 << 10;
+
     /// <summary>From this size on a read has a thread of its own, because all calls share the pool's threads.</summary>
     private const int LongReadBytes = 1 << 20;
 
@@ -83,16 +89,20 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
             return true;
         }
 
-        ResponseMemory.Lease? lease = Request(response.HttpContext, Copies * needed);
+        long held = CopiesOf(response.HttpContext) * needed;
+        ResponseMemory.Lease? lease = Request(response.HttpContext, held);
         if (lease is not { Granted.Task.IsCompleted: true })
         {
             lease?.Dispose();
             return false;
         }
 
-        HoldUntilSent(response, lease, Copies * needed);
+        // A page seldom outlives a collection of the youngest objects.
+        HoldUntilSent(response, lease, needed <= PageBytes ? 0 : held);
         return true;
     }
+
+    private static int CopiesOf(HttpContext call) => call.Features.Get<ResponseCopies>()?.Number ?? Copies;
 
     /// <summary>By default the largest value is among the responses that take no more than a 64th.</summary>
     private ResponseMemory.Lease? Request(HttpContext call, long needed) =>
@@ -114,7 +124,7 @@ internal sealed class ResponseBudget(long bytes, TimeSpan timeout, Action? colle
     )
     {
         HttpContext call = context.GetHttpContext();
-        int copies = call.Features.Get<ResponseCopies>()?.Number ?? Copies;
+        int copies = CopiesOf(call);
         while (true)
         {
             ResponseMemory.Lease? lease = Request(call, copies * needed) ?? throw Full(copies * needed);

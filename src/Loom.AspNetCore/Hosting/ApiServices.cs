@@ -47,6 +47,7 @@ internal static class ApiServices
         services.AddSingleton<Logins>();
 
         services.AddSingleton<KvService>();
+        services.AddSingleton<ShortCalls>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<WatchService>(provider, store()));
         services.AddSingleton<LeaseService>();
         services.AddSingleton<LockService>();

@@ -26,7 +26,7 @@ internal sealed record DurableLogOptions
     /// <summary>
     /// Bytes of entries kept in memory once they are durable and applied; older ones are read back from the segments.
     /// </summary>
-    public long TailBytes { get; init; } = 16 * 1024 * 1024;
+    public long TailBytes { get; init; } = 4 * 1024 * 1024;
 
     /// <summary>
     /// Bytes of entries kept in memory though they are not yet applied; beyond it those that are durable are read back,

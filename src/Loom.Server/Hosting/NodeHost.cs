@@ -205,13 +205,15 @@ internal sealed class NodeHost
     }
 
     /// <summary>Returns the failure of the member, or null when the node is asked to stop.</summary>
-    private static async Task<string?> WatchAsync(ILoomReplica store, CancellationToken stop)
+    private async Task<string?> WatchAsync(ILoomReplica store, CancellationToken stop)
     {
+        IdleCollection memory = new(settings.Store.ElectionTimeout);
         using PeriodicTimer timer = new(FailurePoll);
         try
         {
             while (await timer.WaitForNextTickAsync(stop))
             {
+                memory.Tick();
                 if (store.Status.Raft.Failure is { } failure)
                 {
                     return failure;

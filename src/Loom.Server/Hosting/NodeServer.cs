@@ -127,6 +127,12 @@ internal sealed class NodeServer : IAsyncDisposable
         }
 
         application.Use(next => context => crossOrigin.RunAsync(context, next));
+        application.Use(next =>
+        {
+            ShortCalls calls = application.Services.GetRequiredService<ShortCalls>();
+            return context => calls.RunAsync(context, next);
+        });
+        application.UseRouting();
         application.Use(next => context => bodies.RunAsync(context, next));
         try
         {

@@ -69,6 +69,9 @@ internal interface IRecordInstallation : IDisposable
 /// </summary>
 internal interface IRecordRebuild
 {
+    /// <summary>At least so many records will come.</summary>
+    long ExpectedRecords { get; }
+
     /// <summary>One record or piece of one; in no promised order, and the same one perhaps twice.</summary>
     void Add(RecordKey at, in RecordHeader header, RecordMark mark);
 

@@ -205,6 +205,12 @@ internal sealed partial class KeyIndex : IKeyIndex
     /// <summary>Position of a key in a leaf, by its print.</summary>
     private bool Find(KeyLeaf leaf, ReadOnlySpan<byte> key, out int position)
     {
+        // The numbers of the entries arrive while the prints are compared.
+        for (int line = 0; line < KeyNode.Width; line += 16)
+        {
+            Prefetch.Line(in leaf.Entries[line]);
+        }
+
         for (ulong candidates = leaf.Match(KeyLeaf.PrintOf(key)); candidates != 0; candidates &= candidates - 1)
         {
             position = BitOperations.TrailingZeroCount(candidates);

@@ -28,4 +28,16 @@ internal sealed class ResponseBound(long bytes)
     }
 
     public static int BytesOf(KeyValue pair) => pair.Key.Length + pair.Value.Length;
+
+    /// <summary>What pairs that were read hold, about.</summary>
+    public static long BytesOf(IReadOnlyList<KeyValue> pairs)
+    {
+        long sum = 0;
+        for (int i = 0; i < pairs.Count; i++)
+        {
+            sum += PairBytes + BytesOf(pairs[i]);
+        }
+
+        return sum;
+    }
 }

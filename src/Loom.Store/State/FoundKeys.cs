@@ -16,6 +16,9 @@ internal sealed class FoundKeys(KeyIndex.Loader loader, long expected)
 
     private uint LowBits => (uint)slots.Length - 1;
 
+    /// <summary>The key will be looked for soon.</summary>
+    public void Expect(ReadOnlySpan<byte> key) => Prefetch.Line(in slots[Crc32C.Append(Crc32C.Start, key) & LowBits]);
+
     /// <summary>Number of a key; a new one gets the next.</summary>
     public int Find(ReadOnlySpan<byte> key, out bool isNew)
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using Loom.Raft;
 using Loom.Store.Mvcc;
@@ -17,6 +18,9 @@ internal sealed class IndexRebuild : IRecordRebuild
 {
     private const int None = -1;
 
+    // Nearly each key is a cache miss, three times. So the processor is asked for so many keys ahead.
+    private const int Ahead = 16;
+
     private readonly long revision;
     private readonly long compactRevision;
     private readonly ContentSums expected;
@@ -28,6 +32,8 @@ internal sealed class IndexRebuild : IRecordRebuild
     private readonly KeyIndex.Loader loader = new();
     private readonly List<(ReadOnlyMemory<byte> Key, long Lease)> attached = [];
     private readonly SortedDictionary<RecordKey, int> pieces = [];
+    private readonly List<Arrival> arrivals = new(Ahead);
+    private readonly ArrayBufferWriter<byte> arrivalKeys = new();
 
     /// <param name="header">
     /// Of the checkpoint. Its sums must come out (S5): nothing is missing, and nothing has come back. Which keys its leases
@@ -39,6 +45,8 @@ internal sealed class IndexRebuild : IRecordRebuild
         (expected, leases) = (header.Content, header.State.Leases);
         keys = new FoundKeys(loader, header.LiveKeys);
     }
+
+    public long ExpectedRecords => expected.Records;
 
     /// <summary>The index, after <see cref="Finish"/>.</summary>
     public KeyIndex Index { get; private set; } = null!;
@@ -75,14 +83,32 @@ internal sealed class IndexRebuild : IRecordRebuild
             );
         }
 
-        Note(header, new KeyChange(at, header.IsTombstone), mark);
+        keys.Expect(header.Key);
+        arrivalKeys.Write(header.Key);
+        arrivals.Add(
+            new(header.Key.Length, new(at, header.IsTombstone), mark, header.Create, header.Version, header.Lease)
+        );
+        if (arrivals.Count == Ahead)
+        {
+            NoteArrivals();
+        }
     }
 
     public void Finish()
     {
+        NoteArrivals();
         List<KeyVersion> versions = [];
-        foreach (int id in keys.InKeyOrder())
+        int[] order = keys.InKeyOrder();
+        for (int place = 0; place < order.Length; place++)
         {
+            int id = order[place];
+            if (place + Ahead < order.Length)
+            {
+                Prefetch.Line(in loader.Draft(order[place + Ahead]).Key);
+                Prefetch.Line(in loader.Draft(order[place + Ahead]).Mark);
+                Prefetch.Line(in KeyOf(order[place + (Ahead / 2)])[0]);
+            }
+
             ref readonly KeyEntry key = ref loader.Draft(id);
             Gather(key);
             versions.Clear();
@@ -135,9 +161,23 @@ internal sealed class IndexRebuild : IRecordRebuild
         }
     }
 
-    private void Note(in RecordHeader header, KeyChange change, RecordMark mark)
+    private void NoteArrivals()
     {
-        int id = keys.Find(header.Key, out bool isNew);
+        ReadOnlySpan<byte> rest = arrivalKeys.WrittenSpan;
+        foreach (ref readonly Arrival arrival in CollectionsMarshal.AsSpan(arrivals))
+        {
+            Note(rest[..arrival.KeyBytes], arrival);
+            rest = rest[arrival.KeyBytes..];
+        }
+
+        arrivals.Clear();
+        arrivalKeys.ResetWrittenCount();
+    }
+
+    private void Note(ReadOnlySpan<byte> bytes, in Arrival record)
+    {
+        (KeyChange change, RecordMark mark) = (record.Change, record.Mark);
+        int id = keys.Find(bytes, out bool isNew);
         ref KeyEntry key = ref loader.Draft(id);
         if (!isNew && change.At.CompareTo(key.Head.At) <= 0)
         {
@@ -147,10 +187,10 @@ internal sealed class IndexRebuild : IRecordRebuild
 
         key.Older = isNew ? None : AddOlder(new LoadedChange(key.Head, key.Mark, key.Older));
         (key.Head, key.Mark) = (change, mark);
-        (key.Create, key.Version) = header.IsTombstone ? (0, 0) : (header.Create, header.Version);
-        if (!header.IsTombstone && header.Lease != 0)
+        (key.Create, key.Version) = change.IsDeleted ? (0, 0) : (record.Create, record.Version);
+        if (!change.IsDeleted && record.Lease != 0)
         {
-            leaseOfKey[id] = header.Lease;
+            leaseOfKey[id] = record.Lease;
         }
         else if (!isNew)
         {
@@ -220,6 +260,16 @@ internal sealed class IndexRebuild : IRecordRebuild
 
     private static LoomException Damaged(string what) =>
         new(LoomErrorCode.Corruption, $"the records do not belong to their checkpoint: {what}.");
+
+    /// <summary>A record whose key is not looked up yet.</summary>
+    private readonly record struct Arrival(
+        int KeyBytes,
+        KeyChange Change,
+        RecordMark Mark,
+        long Create,
+        long Version,
+        long Lease
+    );
 
     private readonly struct LoadedChange(KeyChange change, RecordMark mark, int next) : IComparable<LoadedChange>
     {

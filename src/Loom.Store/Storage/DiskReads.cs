@@ -8,8 +8,9 @@ namespace Loom.Store.Storage;
 /// </summary>
 internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentBytes, RecordErrors errors)
 {
-    // Most records are shorter, so one read is enough.
-    private const int UsualBytes = 512;
+    // Of the first read, which shows how long a record is.
+    private const int LeastBytes = 128;
+    private const int MostBytes = 4096;
 
     // Watchdog of N3: nothing ends for this long = the disk does not respond, and the replica ends itself. In waits of a
     // second: time in which the process was stopped counts for one.
@@ -20,6 +21,9 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
 
     private readonly RecordThreads threads = new("loom-records-read", 16, errors);
     private long ended;
+
+    // Follows the longest of the last records, so that one read is mostly enough. Threads may overwrite each other's.
+    private int usualBytes = LeastBytes;
 
     /// <summary>For tests: blocks in place of the disk.</summary>
     internal Action? BeforeRead { get; set; }
@@ -81,7 +85,7 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     {
         long at = address % segmentBytes;
         int room = pageBytes - (int)(address % pageBytes);
-        Span<byte> first = stackalloc byte[Math.Min(UsualBytes, room)];
+        Span<byte> first = stackalloc byte[Math.Min(usualBytes, room)];
         try
         {
             SafeFileHandle? file = files.Find((int)(address / segmentBytes));
@@ -92,6 +96,7 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
             }
 
             Span<byte> rest = found.Take(first[..got], room);
+            Follow(got + rest.Length, rest.IsEmpty);
             return rest.IsEmpty || Fill(file!, at + got, rest, mayWait) >= 0;
         }
         catch (ObjectDisposedException)
@@ -101,6 +106,9 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
             return true;
         }
     }
+
+    private void Follow(int bytes, bool wasEnough) =>
+        usualBytes = Math.Clamp(wasEnough ? usualBytes - 1 : bytes + (bytes / 8), LeastBytes, MostBytes);
 
     /// <summary>How many bytes the file has there. -1: that takes the disk.</summary>
     private static int Fill(SafeFileHandle file, long at, Span<byte> target, bool mayWait)

@@ -1,4 +1,3 @@
-using System.Runtime.Intrinsics.X86;
 using FASTER.core;
 
 namespace Loom.Store.Storage;
@@ -23,12 +22,12 @@ internal sealed unsafe class MemoryPages(LogAccessor<StoredKey, SpanByte> log, i
     /// <summary>Asks the processor for the beginning of a record that will be copied soon.</summary>
     public void Prefetch(long address)
     {
-        if (Sse.IsSupported && address >= log.HeadAddress)
+        if (address >= log.HeadAddress)
         {
             byte* start = PointerTo(address);
             for (int at = 0; at < 384; at += 64)
             {
-                Sse.Prefetch0(start + at);
+                Mvcc.Prefetch.Line(in start[at]);
             }
         }
     }

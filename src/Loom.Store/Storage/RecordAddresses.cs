@@ -17,13 +17,20 @@ internal sealed class RecordAddresses
     private const int Group = 4;
     private const int SubBits = 16;
 
-    private static readonly Slot[] Empty = new Slot[Group];
-
-    private readonly Slot[][] parts = [.. Enumerable.Repeat(Empty, Parts)];
+    private readonly Slot[][] parts = new Slot[Parts][];
 
     // Of each place in a group apart: a search stays at one place, and must meet a slot that was never used.
     private readonly int[] used = new int[Parts * Group];
     private long begin = 1;
+
+    /// <param name="expected">So many records fill it to two thirds. More cost time only.</param>
+    public RecordAddresses(long expected = 0)
+    {
+        for (int part = 0; part < Parts; part++)
+        {
+            parts[part] = new Slot[((expected * 3 / (2 * Parts * Group)) + 1) * Group];
+        }
+    }
 
     /// <summary>Where the log begins: what stood below is gone. It only rises.</summary>
     public long Begin

@@ -34,7 +34,7 @@ internal sealed class RecordLoad(string directory, CheckpointFile checkpoint, Lo
 
     private RecordAddresses Run(IRecordRebuild rebuild, bool usesHints)
     {
-        RecordAddresses addresses = new() { Begin = extent.Begin };
+        RecordAddresses addresses = new(rebuild.ExpectedRecords) { Begin = extent.Begin };
         RecordVisitor visit = (long address, RecordKey at, in RecordHeader header, RecordMark mark) =>
         {
             rebuild.Add(at, header, mark);

@@ -35,6 +35,7 @@ internal sealed class VerifiedReads(
             return false;
         }
 
+        memory.Prefetch(address);
         FoundRecord found = new(buffer);
         if (!TryReadAtOnce(address, ref found))
         {

@@ -6,12 +6,12 @@ namespace Loom.Store.Tests.Storage;
 
 public sealed class RecordAddressesTests
 {
-    [TestCase(1)]
-    [TestCase(2)]
-    public void It_responds_as_a_dictionary_that_forgets_what_lies_below_the_begin(int seed)
+    [TestCase(1, 0)]
+    [TestCase(2, 5000)]
+    public void It_responds_as_a_dictionary_that_forgets_what_lies_below_the_begin(int seed, int expected)
     {
         Random random = new(seed);
-        RecordAddresses addresses = new();
+        RecordAddresses addresses = new(expected);
         Dictionary<RecordKey, long> model = [];
         List<RecordKey> keys = [];
         long tail = 64;

@@ -1,0 +1,37 @@
+using Grpc.Core;
+
+namespace Loom.AspNetCore.Etcd;
+
+/// <summary>What the interceptor and the service see of a call of <see cref="ShortCalls"/>. They read the rest from HTTP.</summary>
+internal sealed class ShortCall(HttpContext http) : ServerCallContext
+{
+    protected override string MethodCore { get; } = http.Request.Path.Value!;
+
+    /// <summary>Where <c>GetHttpContext</c> looks, as its documentation says.</summary>
+    protected override IDictionary<object, object> UserStateCore { get; } =
+        new Dictionary<object, object>(1) { ["__HttpContext"] = http };
+
+    protected override CancellationToken CancellationTokenCore => http.RequestAborted;
+
+    protected override DateTime DeadlineCore => DateTime.MaxValue;
+
+    protected override Status StatusCore { get; set; }
+
+    protected override WriteOptions? WriteOptionsCore { get; set; }
+
+    protected override string HostCore => throw new NotSupportedException();
+
+    protected override string PeerCore => throw new NotSupportedException();
+
+    protected override Metadata RequestHeadersCore => throw new NotSupportedException();
+
+    protected override Metadata ResponseTrailersCore => throw new NotSupportedException();
+
+    protected override AuthContext AuthContextCore => throw new NotSupportedException();
+
+    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+        throw new NotSupportedException();
+
+    protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) =>
+        throw new NotSupportedException();
+}

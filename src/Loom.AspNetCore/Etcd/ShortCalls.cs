@@ -1,0 +1,158 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Globalization;
+using System.IO.Pipelines;
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http.Features;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.AspNetCore.Etcd;
+
+/// <summary>
+/// Serves the usual Range, Put and Txn without routing and gRPC's generic layers (decision 0078). Usual means: a leader
+/// is known, and the request is one small message that has arrived whole. Every other request passes untouched.
+/// </summary>
+/// <remarks>
+/// The interceptor and the service are the same on both ways. Only the client watches the deadline here. The store
+/// bounds each wait by itself.
+/// </remarks>
+internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource headers, EtcdLimits limits)
+{
+    private const string ContentType = "application/grpc";
+
+    // gRPC's: whether a message is compressed, and its length.
+    private const int HeaderBytes = 5;
+
+    // A frame of HTTP/2. Such a request is parsed at once, so it needs no room of the RequestBudget.
+    private const int FrameBytes = 16 << 10;
+
+    private readonly UnaryServerMethod<Wire.RangeRequest, Wire.RangeResponse> range = kv.Range;
+    private readonly UnaryServerMethod<Wire.PutRequest, Wire.PutResponse> put = kv.Put;
+    private readonly UnaryServerMethod<Wire.TxnRequest, Wire.TxnResponse> txn = kv.Txn;
+    private readonly int maxBytes = Math.Min(FrameBytes, limits.MaxMessageBytes);
+
+    public Task RunAsync(HttpContext context, RequestDelegate next) =>
+        context.Request.Path.Value switch
+        {
+            "/etcdserverpb.KV/Range" when Take(context, Wire.RangeRequest.Parser) is { } request => ServeAsync(
+                context,
+                request,
+                range
+            ),
+            "/etcdserverpb.KV/Put" when Take(context, Wire.PutRequest.Parser) is { } request => ServeAsync(
+                context,
+                request,
+                put
+            ),
+            "/etcdserverpb.KV/Txn" when Take(context, Wire.TxnRequest.Parser) is { } request => ServeAsync(
+                context,
+                request,
+                txn
+            ),
+            _ => next(context),
+        };
+
+    /// <summary>Null: it is not the usual, and nothing of it was consumed.</summary>
+    private T? Take<T>(HttpContext context, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        HttpRequest request = context.Request;
+        if (
+            !HttpMethods.IsPost(request.Method)
+            || !HttpProtocol.IsHttp2(request.Protocol)
+            || request.ContentType != ContentType
+            || !headers.HasLeader
+            || !request.BodyReader.TryRead(out ReadResult read)
+        )
+        {
+            return null;
+        }
+
+        T? message = read.IsCompleted ? Parse(read.Buffer, parser) : null;
+        request.BodyReader.AdvanceTo(message is null ? read.Buffer.Start : read.Buffer.End);
+        return message;
+    }
+
+    private T? Parse<T>(ReadOnlySequence<byte> frame, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        if (
+            frame.Length > maxBytes
+            || frame.FirstSpan is not [0, _, _, _, _, ..] first
+            || BinaryPrimitives.ReadInt32BigEndian(first[1..]) != frame.Length - HeaderBytes
+        )
+        {
+            return null;
+        }
+
+        try
+        {
+            return parser.ParseFrom(frame.Slice(HeaderBytes));
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+
+    private async Task ServeAsync<TRequest, TResponse>(
+        HttpContext context,
+        TRequest request,
+        UnaryServerMethod<TRequest, TResponse> method
+    )
+        where TRequest : class
+        where TResponse : class, IMessage
+    {
+        HttpResponse response = context.Response;
+        response.ContentType = ContentType;
+        TResponse message;
+        try
+        {
+            message = await calls.UnaryServerHandler(request, new ShortCall(context), method);
+        }
+        catch (RpcException refusal)
+        {
+            Refuse(response.Headers, refusal);
+            return;
+        }
+
+        await response.StartAsync();
+        int size = message.CalculateSize();
+        if (size <= PacedResponse.SmallBytes)
+        {
+            Write(response.BodyWriter, message, size);
+        }
+        else
+        {
+            PacedResponse paced = new(
+                context.Features.GetRequiredFeature<IHttpResponseBodyFeature>(),
+                limits.ResponseTimeout
+            );
+            Write(paced, message, size);
+            await paced.FinishAsync(context.RequestAborted);
+        }
+
+        context.Features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers.GrpcStatus = "0";
+    }
+
+    private static void Write(PipeWriter body, IMessage message, int size)
+    {
+        Span<byte> header = body.GetSpan(HeaderBytes);
+        header[0] = 0;
+        BinaryPrimitives.WriteInt32BigEndian(header[1..], size);
+        body.Advance(HeaderBytes);
+        message.WriteTo(body);
+    }
+
+    /// <summary>A response without a message has its trailers among the headers.</summary>
+    private static void Refuse(IHeaderDictionary trailers, RpcException refusal)
+    {
+        trailers.GrpcStatus = ((int)refusal.StatusCode).ToString(CultureInfo.InvariantCulture);
+        trailers.GrpcMessage = Uri.EscapeDataString(refusal.Status.Detail);
+        foreach (Metadata.Entry entry in refusal.Trailers)
+        {
+            trailers.Append(entry.Key, entry.IsBinary ? Convert.ToBase64String(entry.ValueBytes) : entry.Value);
+        }
+    }
+}
