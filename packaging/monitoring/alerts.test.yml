@@ -195,6 +195,21 @@ tests:
               summary: The alarm NOSPACE is active in loom.
               description: Puts are refused. Run loom status, which names the member and says what to do.
 
+  - name: "LoomRecordsDamaged: only the member that has it"
+    interval: 1m
+    input_series:
+      - {series: 'loom_store_damaged{job="loom", instance="a"}', values: 0x4 1x10}
+      - {series: 'loom_store_damaged{job="loom", instance="b"}', values: 0x15}
+    alert_rule_test:
+      - {alertname: LoomRecordsDamaged, eval_time: 3m, exp_alerts: []}
+      - alertname: LoomRecordsDamaged
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loom, instance: a}
+            exp_annotations:
+              summary: A record is damaged on a.
+              description: Its reads of that record fail. Run loom status, which names the file and says what to do.
+
   - name: "LoomDiskNearlyFull: -1 is not known"
     interval: 1m
     input_series:

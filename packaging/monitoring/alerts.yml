@@ -100,6 +100,14 @@ groups:
           summary: The alarm {{ $labels.kind }} is active in {{ $labels.job }}.
           description: Puts are refused. Run loom status, which names the member and says what to do.
 
+      - alert: LoomRecordsDamaged
+        expr: loom_store_damaged == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A record is damaged on {{ $labels.instance }}.
+          description: Its reads of that record fail. Run loom status, which names the file and says what to do.
+
       # -1 means that the free space is not known.
       - alert: LoomDiskNearlyFull
         expr: (loom_store_disk_free_bytes >= 0) < 1e9

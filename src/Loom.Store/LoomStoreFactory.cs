@@ -56,7 +56,8 @@ internal static class LoomStoreFactory
 
         // An observer's records do not outlive its process, so no older version ever opens them.
         bool MayGoBack() => scratch is null && !(node?.Configuration.FeatureLevel >= FeatureLevel.RecordAddresses);
-        LoomStateMachine machine = new(new KeyIndex(), Records(copy, MayGoBack)) { Audit = Audit(copy) };
+        bool HasOnlyCopy() => scratch is null && node?.Configuration.Members.Count == 1;
+        LoomStateMachine machine = new(new KeyIndex(), Records(copy, MayGoBack, HasOnlyCopy)) { Audit = Audit(copy) };
         EventKeeper? events = null;
         try
         {
@@ -291,7 +292,8 @@ internal static class LoomStoreFactory
 
     /// <param name="options">The member's.</param>
     /// <param name="mayGoBack">Whether a version before feature level 9 may still have to open the files.</param>
-    internal static RecordDirectory Records(LoomOptions options, Func<bool> mayGoBack)
+    /// <param name="isAlone">Whether no other member has the records.</param>
+    internal static RecordDirectory Records(LoomOptions options, Func<bool> mayGoBack, Func<bool> isAlone)
     {
         ILogger log = Log(options);
         return new RecordDirectory(
@@ -302,12 +304,8 @@ internal static class LoomStoreFactory
                 IndexBytes = PowerOfTwo(options.RecordIndexBytes),
                 BeforeAllocate = options.BeforeAllocateRecords,
                 KeepsChains = mayGoBack,
-                OnDamage = damage =>
-                    log.LogError(
-                        StoreEvents.RecordFileDamaged,
-                        "{Damage} Reads of these records fail, and all others go on. Restart this member: it rebuilds its records from its log, or takes them from another member.",
-                        damage
-                    ),
+                IsAlone = isAlone,
+                OnDamage = damage => log.LogError(StoreEvents.RecordFileDamaged, "{Damage}", damage),
             },
             error =>
                 log.LogCritical(

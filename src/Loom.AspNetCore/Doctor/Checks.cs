@@ -164,7 +164,7 @@ internal static class Checks
         "records-damaged",
         "A member's records are damaged",
         "A read or the daily scrub found a record whose checksum does not match. On this member, reads of it fail, and so may backups. Other members have their own copies.",
-        "Check the disk, and restart the member. It rebuilds its records from its log, or takes them from another member. A member that is alone may need a backup."
+        "Check the disk. If there are other members, restart this one: it takes their state. Do not restart a member that is alone. Put or delete the key again, compact, save a backup, and restore it."
     );
 
     public static readonly Check DiskUnreadable = Add(

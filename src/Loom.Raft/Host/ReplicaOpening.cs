@@ -62,7 +62,7 @@ internal sealed class ReplicaOpening(
         {
             context.Log.LogWarning(
                 RaftEvents.StateReplaced,
-                "{Reason}. It is taken, and what is here is given up",
+                "{Reason}. The member asks the others for one, and puts its own state aside",
                 e.Message
             );
             return apply.Open(origin with { StartOver = true });
@@ -81,7 +81,7 @@ internal sealed class ReplicaOpening(
         }
         catch (SnapshotNeededException e) when (!peers.IsAlone)
         {
-            context.Log.LogWarning(RaftEvents.StateNeeded, "{Reason}. It is taken", e.Message);
+            context.Log.LogWarning(RaftEvents.StateNeeded, "{Reason}. The member asks the others for one", e.Message);
         }
         catch (CorruptionException damage) when (!peers.IsAlone)
         {

@@ -107,8 +107,19 @@ internal sealed class StreamState
             ClusterTime = ClusterTime,
         };
 
-    public IReadOnlyList<ConfigurationAt> DecodeConfigurations() =>
-        [.. configurations.Select(c => new ConfigurationAt(c.Index, ConfigurationCodec.Decode(c.Bytes)))];
+    /// <exception cref="RaftException">CannotOpen: a newer version wrote the log.</exception>
+    public IReadOnlyList<ConfigurationAt> DecodeConfigurations()
+    {
+        try
+        {
+            return [.. configurations.Select(c => new ConfigurationAt(c.Index, ConfigurationCodec.Decode(c.Bytes)))];
+        }
+        catch (InvalidDataException e)
+        {
+            // The bytes have passed their checksum, so this is no damage, and the directory must stay.
+            throw RaftException.CannotOpen($"This member cannot use its log: {e.Message}. No data was changed.", e);
+        }
+    }
 
     public bool Agrees(StreamState other)
     {

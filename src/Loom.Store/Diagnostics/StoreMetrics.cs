@@ -110,6 +110,7 @@ internal sealed class StoreMetrics : IDisposable
                     )),
             "1 for each active alarm."
         );
+        meter.Gauge("loom.store.damaged", () => status().HasDamage ? 1 : 0, "1: a record is damaged on this member.");
         meter.Gauge(
             "loom.store.refuses_puts",
             () => status().SpaceRefusal is null ? 0 : 1,

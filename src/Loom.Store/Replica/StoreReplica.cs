@@ -160,6 +160,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
                 SizeInUseBytes = sizes.InUseBytes,
                 Placement = raft.Placement,
                 Warnings = Warnings(),
+                HasDamage = Machine.Records.Damage is not null,
             };
         }
     }
@@ -226,14 +227,15 @@ internal sealed partial class StoreReplica : IAsyncDisposable
 
     private IReadOnlyList<string> Warnings()
     {
-        IReadOnlyList<string> certificates = Certificates?.Warnings ?? [];
+        IReadOnlyList<string> own = Certificates?.Warnings ?? [];
+        own = Machine.Records.Damage is { } damage ? [damage, .. own] : own;
         if (Machine.Current.Import is not null)
         {
             // Backups fail for the same reason.
-            return [.. certificates, NodeErrors.ImportRuns];
+            return [.. own, NodeErrors.ImportRuns];
         }
 
-        return BackupProblem() is { } problem ? [.. certificates, problem] : certificates;
+        return BackupProblem() is { } problem ? [.. own, problem] : own;
     }
 
     /// <summary>The part may wait for the applier's lock, and the applier may hang in its disk with that lock.</summary>

@@ -13,7 +13,7 @@ internal static class SnapshotErrors
                 LoomErrorCode.Stopped => RaftErrorCode.Stopped,
                 _ => RaftErrorCode.Failed,
             },
-            exception.Message,
+            exception.Text,
             inner: exception
         );
 }

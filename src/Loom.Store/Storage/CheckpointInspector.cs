@@ -85,10 +85,23 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
 
     private void ScanRecords(string name, CheckpointFile file, StateHeader header)
     {
-        string log = Path.Combine(RecordGenerations.PathOf(path, file.Generation), FasterRecordStore.FileName);
-        new RecordLogScan(log, file.PageBytes, file.SegmentBytes).Run(
-            LogExtent.Of(name, file),
-            new IndexRebuild(header)
+        string directory = RecordGenerations.PathOf(path, file.Generation);
+        RecordLogScan scan = new(
+            Path.Combine(directory, FasterRecordStore.FileName),
+            file.PageBytes,
+            file.SegmentBytes
         );
+        try
+        {
+            scan.Run(LogExtent.Of(name, file), new IndexRebuild(header));
+        }
+        catch (LoomException e) when (new HintFiles(directory, file.SegmentBytes).List().Count > 0)
+        {
+            throw new LoomException(
+                e.Code,
+                $"{e.Text} A start may not notice this, because it skips files that have hints. If there are other members, delete hints.* in {directory} first.",
+                inner: e
+            );
+        }
     }
 }

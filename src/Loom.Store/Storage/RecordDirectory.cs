@@ -95,10 +95,12 @@ internal sealed class RecordDirectory : IRecordDirectory
         }
 
         string what =
-            damage.Count == 0 ? $"{path} holds no checkpoint" : string.Join(" ", damage.Select(one => one.Message));
+            damage.Count == 0
+                ? $"{path} holds no checkpoint"
+                : string.Join(" ", damage.Select(one => (one as LoomException)?.Text ?? one.Message).Distinct());
         if (origin.LogBase > 0)
         {
-            throw new SnapshotNeededException(origin.LogBase, what, damage.FirstOrDefault());
+            throw new SnapshotNeededException(origin.LogBase, what.TrimEnd('.'), damage.FirstOrDefault());
         }
 
         if (damage.Count > 0)

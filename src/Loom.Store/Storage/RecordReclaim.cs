@@ -287,7 +287,7 @@ internal sealed class RecordReclaim
         }
         catch (InvalidDataException e)
         {
-            throw scrub.Damaged(address, e.Message);
+            throw scrub.Damaged(address, e.Message.TrimEnd('.'));
         }
     }
 

@@ -8,7 +8,8 @@ namespace Loom.Store.Storage;
 /// </summary>
 /// <remarks>
 /// Damage does not stop the member, because its other records are as good as before. The file loses its hints, so the
-/// next start finds the damage, and takes an older checkpoint or another member's state.
+/// next start finds the damage, and takes an older checkpoint or another member's state. A member that is alone keeps
+/// them: else it could not start at all.
 /// </remarks>
 internal sealed class RecordScrub(
     RecordDevice device,
@@ -31,7 +32,7 @@ internal sealed class RecordScrub(
     private volatile bool closed;
     private string? damage;
 
-    /// <summary>The first damage that a read or the scrub has found; null: none.</summary>
+    /// <summary>The first damage that a read or the scrub has found, and what to do; null: none.</summary>
     public string? Damage => Volatile.Read(ref damage);
 
     /// <summary>For tests: how often all files were verified.</summary>
@@ -73,16 +74,21 @@ internal sealed class RecordScrub(
 
     private LoomException Note(long segment, string where)
     {
-        hints.TryDelete(segment);
-        if (Interlocked.CompareExchange(ref damage, where, null) is null)
+        bool isAlone = options.IsAlone();
+        if (!isAlone)
         {
-            options.OnDamage?.Invoke(where);
+            hints.TryDelete(segment);
         }
 
-        return new(
-            LoomErrorCode.Corruption,
-            $"{where} Nothing was changed. Restart this member: it rebuilds its records from its log, or takes them from another member."
-        );
+        string text = isAlone
+            ? $"{where} This member has the only copy, so do not restart it yet. Put or delete that key again, and compact. Then save a backup, and restore it."
+            : $"{where} Restart this member: it rebuilds its records from its log, or takes them from another member.";
+        if (Interlocked.CompareExchange(ref damage, text, null) is null)
+        {
+            options.OnDamage?.Invoke(text);
+        }
+
+        return new(LoomErrorCode.Corruption, text);
     }
 
     private void Work()
@@ -169,7 +175,7 @@ internal sealed class RecordScrub(
                 return false;
             }
 
-            _ = Note(segment, e.Message);
+            _ = Note(segment, e.Text);
         }
         catch (Exception e) when (OpenProblem.Of(e) is not null)
         {

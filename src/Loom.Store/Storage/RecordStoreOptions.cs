@@ -47,6 +47,9 @@ internal sealed record RecordStoreOptions
     /// </summary>
     public Func<bool> KeepsChains { get; set; } = static () => false;
 
+    /// <summary>Whether no other member has these records. Any thread.</summary>
+    public Func<bool> IsAlone { get; set; } = static () => false;
+
     /// <summary>From the start to the first scrub, in milliseconds.</summary>
     public int FirstScrubMilliseconds { get; set; } = 60_000;
 

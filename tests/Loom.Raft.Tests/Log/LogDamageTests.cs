@@ -150,6 +150,25 @@ internal sealed class LogDamageTests
     }
 
     [Test]
+    public void The_log_of_a_newer_version_is_refused_and_is_no_damage()
+    {
+        SimulatedDisk disk = Flushed(out _);
+        using (DurableLog log = LogDirectory.Open(disk, Directory, Identity, 3, Small).Log)
+        {
+            byte[] newer = ConfigurationCodec.Encode(Initial with { FeatureLevel = FeatureLevel.Newest });
+            newer[1]++;
+            log.Append([new Entry(log.LastIndex + 1, log.TermAt(log.LastIndex), EntryKind.Configuration, 0, newer)]);
+            Drain(log);
+        }
+
+        RaftException refused = Assert.Throws<RaftException>(() =>
+            LogDirectory.Open(disk, Directory, Identity, 4, Small)
+        )!;
+        Assert.That(refused.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
+        Assert.That(refused.Message, Does.Contain("install a newer version"));
+    }
+
+    [Test]
     public void Creating_over_a_log_that_holds_something_is_refused_and_over_an_unfinished_one_is_not()
     {
         SimulatedDisk disk = Flushed(out _);

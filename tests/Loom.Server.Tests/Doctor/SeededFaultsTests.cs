@@ -100,7 +100,8 @@ internal sealed class SeededFaultsTests
         await cluster.SeedAsync(() => File.Copy(tls["east.key"], tls["server.key"], true), "certificate-unusable west");
         Issue("south", TimeSpan.FromDays(1));
 
-        Dictionary<string, string> environment = new(WrongClock("+90s")) { ["DOTNET_GCHeapHardLimit"] = "C000000" };
+        // 176 MiB leave less than 128 MiB beside the records, whatever the process uses at the moment.
+        Dictionary<string, string> environment = new(WrongClock("+90s")) { ["DOTNET_GCHeapHardLimit"] = "B000000" };
         await cluster.SeedAsync(
             () =>
             {

@@ -72,6 +72,34 @@ internal sealed class HintTests
         RequireRefused("hlog.log.0");
     }
 
+    [Test]
+    public void A_member_that_is_alone_starts_again_and_serves_its_other_records()
+    {
+        Fill();
+        Overwrite("hlog.log.0", 1000, "damage"u8);
+        for (int start = 0; start < 2; start++)
+        {
+            using CheckpointDirectory again = new(root, options: Scrubbing with { IsAlone = () => true });
+            Assert.That(again.Opened, Is.Not.Null);
+            Assert.That(() => again.Records.TryRead(new(2, 0), out _), Throws.InstanceOf<LoomException>());
+            Assert.That(again.Records.Damage, Does.Contain("do not restart it yet"));
+            Assert.That(again.Records.TryRead(new(3, 0), out _));
+        }
+    }
+
+    [Test]
+    public void An_inspection_finds_damage_behind_hints_and_says_that_a_start_would_not()
+    {
+        Fill();
+        Overwrite("hlog.log.0", 1000, "damage"u8);
+        CheckpointFiles files = new(root);
+        CheckpointFile newest = files.Read(files.List()[0]);
+        Assert.That(
+            new CheckpointInspector(root, newest.ClusterId, newest.Member).Run()[0].Damage,
+            Does.Contain("hlog.log.0 is damaged at offset 64").And.Contain("delete hints.*")
+        );
+    }
+
     [TestCase(1000, 1, TestName = "The scrub finds a changed value")]
     [TestCase(64 + 24, 4, TestName = "The scrub finds a changed length")]
     [TestCase(-1, 0, TestName = "The scrub finds zeros in the place of the last record of a page")]
