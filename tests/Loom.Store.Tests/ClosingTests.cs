@@ -140,7 +140,7 @@ internal sealed class ClosingTests
 
         public long SizeBytes => records.SizeBytes;
 
-        public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex)
+        public void Append(RecordKey key, ReadOnlySpan<byte> record)
         {
             applier = Environment.CurrentManagedThreadId;
             Entered.TrySetResult();
@@ -149,7 +149,7 @@ internal sealed class ClosingTests
                 Gate.Wait();
             }
 
-            records.Append(key, record, appliedIndex);
+            records.Append(key, record);
         }
 
         public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => records.TryRead(key, out record);

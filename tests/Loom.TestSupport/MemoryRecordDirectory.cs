@@ -117,7 +117,7 @@ internal sealed class MemoryRecordDirectory : IRecordDirectory
         MemoryRecordStore records = new(Begin);
         foreach ((RecordKey key, byte[] record) in kept.Records)
         {
-            records.Append(key, record, kept.State.At.Index);
+            records.Append(key, record);
             rebuild.Add(key, RecordCodec.ReadHeader(key, record), RecordMark.Of(key, record));
         }
 

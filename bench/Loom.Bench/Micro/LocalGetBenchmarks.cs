@@ -26,7 +26,7 @@ public class LocalGetBenchmarks
         byte[] record = new byte[312];
         for (int i = 0; i < Count; i++)
         {
-            store.Append(new(i + 1, 0), record, i + 1);
+            store.Append(new(i + 1, 0), record);
             index.Put(keys[i], new(i + 1, 0), i + 1, 1);
         }
 

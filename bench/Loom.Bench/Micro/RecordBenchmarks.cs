@@ -26,7 +26,7 @@ public class RecordBenchmarks
         revision = 0;
         for (int i = 0; i < Count; i++)
         {
-            store.Append(new(++revision, 0), record, revision);
+            store.Append(new(++revision, 0), record);
         }
 
         for (int i = 0; i < keys.Length; i++)
@@ -56,5 +56,5 @@ public class RecordBenchmarks
 
     /// <summary>One new record; pages go to the disk as they fill.</summary>
     [Benchmark]
-    public void Append() => store.Append(new(++revision, 0), record, revision);
+    public void Append() => store.Append(new(++revision, 0), record);
 }

@@ -23,7 +23,7 @@ internal static class StoreMemory
                 for (int i = 0; i < count; i++)
                 {
                     revision++;
-                    store.Append(new(revision, 0), record, revision);
+                    store.Append(new(revision, 0), record);
                     index.Put(
                         System.Text.Encoding.UTF8.GetBytes($"jobs/cluster{i % 13:D2}/{i:D9}"),
                         new(revision, 0),

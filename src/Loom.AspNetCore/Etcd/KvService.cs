@@ -10,7 +10,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <summary>
 /// etcd's KV: each method is one translation, one call, one translation.
 /// The calls get no token: cancelling would stop only the waiting, the store bounds that itself (5 s + 2 election
-/// timeouts), and gRPC handles a passed deadline.
+/// timeouts), and the client ends a call at its deadline.
 /// </summary>
 internal sealed class KvService(Callers callers, HeaderSource headers, EtcdLimits limits, ResponseBudget responses)
     : Wire.KV.KVBase

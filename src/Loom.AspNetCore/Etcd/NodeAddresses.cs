@@ -11,6 +11,9 @@ internal sealed class NodeAddresses
 {
     private volatile IReadOnlyList<string> bound = [];
 
+    /// <summary>What this member's options advertise. It is set before the server listens.</summary>
+    public IReadOnlyList<string> Advertised { get; set; } = [];
+
     public IReadOnlyList<string> Bound
     {
         get => bound;
@@ -22,7 +25,7 @@ internal sealed class NodeAddresses
     /// before gets what the member said in its greeting: Go's client keeps only the endpoints that it is told.
     /// </summary>
     public IReadOnlyList<string> Of(Member member, RaftNodeStatus raft) =>
-        member.Id == raft.MemberId ? Client(member.ClientUrls)
+        member.Id == raft.MemberId ? Client(Advertised.Count > 0 ? Advertised : member.ClientUrls)
         : raft.Peers.FirstOrDefault(peer => peer.Id == member.Id) is { Connected: true } heard ? heard.ClientUrls
         : member.ClientUrls;
 

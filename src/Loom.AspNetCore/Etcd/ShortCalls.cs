@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Pipelines;
+using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http.Features;
@@ -145,11 +146,19 @@ internal sealed class ShortCalls(KvService kv, EtcdCalls calls, HeaderSource hea
         message.WriteTo(body);
     }
 
+    /// <summary>gRPC's percent-encoding leaves printable ASCII as it is, so proxies and logs show plain text.</summary>
+    internal static string Escape(string text) =>
+        string.Concat(
+            Encoding
+                .UTF8.GetBytes(text)
+                .Select(one => one is < 32 or > 126 or (byte)'%' ? $"%{one:X2}" : $"{(char)one}")
+        );
+
     /// <summary>A response without a message has its trailers among the headers.</summary>
     private static void Refuse(IHeaderDictionary trailers, RpcException refusal)
     {
         trailers.GrpcStatus = ((int)refusal.StatusCode).ToString(CultureInfo.InvariantCulture);
-        trailers.GrpcMessage = Uri.EscapeDataString(refusal.Status.Detail);
+        trailers.GrpcMessage = Escape(refusal.Status.Detail);
         foreach (Metadata.Entry entry in refusal.Trailers)
         {
             trailers.Append(entry.Key, entry.IsBinary ? Convert.ToBase64String(entry.ValueBytes) : entry.Value);

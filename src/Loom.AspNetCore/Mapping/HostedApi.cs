@@ -32,8 +32,10 @@ internal sealed class HostedApi : IAsyncDisposable
     {
         this.endpoint = endpoint;
         ILoomReplica store = Stores.Find(host, endpoint.StoreName);
-        ApiSettings settings = SettingsOf(host.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(endpoint.Key));
+        LoomOptions options = host.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(endpoint.Key);
+        ApiSettings settings = SettingsOf(options);
         services = CreateServices(host, settings, store);
+        services.GetRequiredService<NodeAddresses>().Advertised = options.AdvertiseClientUrls;
         shared = new SharedServices(services);
         Stores.EndReadinessWithHost(host, services.GetRequiredService<HealthProbe>());
 

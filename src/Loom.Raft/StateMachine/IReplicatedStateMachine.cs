@@ -68,7 +68,7 @@ public interface IReplicatedStateMachine
 
     /// <summary>
     /// A checkpoint would be worth it although nothing was applied since the last: it gives disk space back. Asked by
-    /// the applier's thread about once a second.
+    /// the applier's thread about once a second. If it throws, this replica fails.
     /// </summary>
     bool WantsCheckpoint => false;
 

@@ -230,6 +230,7 @@ internal sealed class NodeServer : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
+        application.Services.GetRequiredService<NodeAddresses>().Advertised = settings.Store.AdvertiseClientUrls;
         try
         {
             await application.StartAsync(cancellationToken);

@@ -77,10 +77,9 @@ internal sealed class AppliedState
             );
         }
 
-        staged.Begin(Revision, compactRevision, alarms, auth.State, entry.ClusterTime, entry.Term, entry.Index);
         Decision decision = Decide(entry);
         hash.Begin();
-        Install(entry.Index);
+        Install();
         return new ApplyResult
         {
             Outcome = decision.Outcome,
@@ -117,6 +116,7 @@ internal sealed class AppliedState
     private Decision Decide(in CommittedEntry entry)
     {
         Command = null;
+        Begin(entry);
         try
         {
             Command = CommandReader.Decode(entry.Payload);
@@ -128,15 +128,27 @@ internal sealed class AppliedState
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
         }
 
-        return StoreMachine.Decide(Command, staged, entry.WantsResult);
+        try
+        {
+            return StoreMachine.Decide(Command, staged, entry.WantsResult);
+        }
+        catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption && entry.WantsResult)
+        {
+            // Perhaps only the response needs the damaged record. If the outcome needs it too, this member stops.
+            Begin(entry);
+            return StoreMachine.Decide(Command, staged, wantsResult: false) with { Result = damage };
+        }
     }
 
-    private void Install(long index)
+    private void Begin(in CommittedEntry entry) =>
+        staged.Begin(Revision, compactRevision, alarms, auth.State, entry.ClusterTime, entry.Term, entry.Index);
+
+    private void Install()
     {
         WriteBatch batch = staged.Batch;
         foreach (ref readonly Change change in batch.Span)
         {
-            Install(change, index);
+            Install(change);
             if (batch.SetsImport)
             {
                 Leases.WriteImported(change.Key, change.Lease);
@@ -175,7 +187,7 @@ internal sealed class AppliedState
         }
     }
 
-    private void Install(in Change change, long index)
+    private void Install(in Change change)
     {
         int size = RecordCodec.Size(change);
         if (size > scratch.Length)
@@ -185,7 +197,7 @@ internal sealed class AppliedState
 
         Span<byte> record = scratch.AsSpan(0, size);
         RecordCodec.Write(change, record);
-        Generation.Records.Append(change.At, record, index);
+        Generation.Records.Append(change.At, record);
         hash.Add(change.At, record);
         Install(change, RecordMark.Of(change.At, record));
     }

@@ -60,7 +60,7 @@ internal static class BackupRehearsal
 
         public long SizeBytes => 0;
 
-        public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) { }
+        public void Append(RecordKey key, ReadOnlySpan<byte> record) { }
 
         public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => throw new NotSupportedException();
 

@@ -32,4 +32,7 @@ internal sealed record CheckpointReport
 
     /// <summary>What is wrong with it; null: it is whole.</summary>
     public string? Damage { get; init; }
+
+    /// <summary>Its records are damaged, but a start may read hints in place of the damaged file.</summary>
+    public bool HasHints { get; init; }
 }

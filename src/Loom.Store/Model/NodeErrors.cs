@@ -60,6 +60,10 @@ internal static class NodeErrors
             : new LoomException(code, message, WriteOutcome.NotApplied, exception);
     }
 
+    /// <summary>Unknown, because the caller does not learn which branch ran, or what the write replaced.</summary>
+    public static OutcomeUnknownException ResponseDamaged(LoomException damage) =>
+        new(damage.Code, $"The write was committed, but its response needs a damaged record. {damage.Text}", damage);
+
     public static LoomException TooLarge(int bytes, int limit) =>
         new(
             LoomErrorCode.RequestTooLarge,

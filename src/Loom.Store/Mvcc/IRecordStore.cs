@@ -39,11 +39,8 @@ internal interface IRecordStore : IRecordReads, IDisposable
     /// <summary>The first damage that was found since it was opened: the file and the place. Null: none.</summary>
     string? Damage => null;
 
-    /// <summary>
-    /// Appends a record. Visible to reads at once; the writer publishes the revision
-    /// afterwards. <paramref name="appliedIndex"/> is the log index of the entry.
-    /// </summary>
-    void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex);
+    /// <summary>Appends a record. Reads see it at once. The writer publishes the revision afterwards.</summary>
+    void Append(RecordKey key, ReadOnlySpan<byte> record);
 
     /// <summary>
     /// Takes the space for records of so many bytes together, what the store puts around each included, none of which

@@ -9,7 +9,7 @@ internal sealed class NoRecords : IRecordStore
 
     public long SizeBytes => 0;
 
-    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) =>
+    public void Append(RecordKey key, ReadOnlySpan<byte> record) =>
         throw new InvalidOperationException("The machine is not open.");
 
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record)

@@ -155,6 +155,21 @@ internal sealed class LocalReads(LoomStateMachine machine)
         }
     }
 
+    /// <inheritdoc cref="DecidingRecords.Read(Command, in ReadView)"/>
+    public void ReadDeciding(Command command)
+    {
+        StateGeneration state = machine.Current;
+        try
+        {
+            DecidingRecords.Read(command, state.View);
+        }
+        catch (RecordGoneException)
+        {
+            // A newer write and a compaction have passed this view. Apply reads the newer record.
+        }
+        catch (LoomException error) when (IsReplaced(state, error)) { }
+    }
+
     /// <exception cref="OperationCanceledException">Looked at before every record: this reads all of them.</exception>
     public HashResult Hash(long revision, CancellationToken cancellationToken = default)
     {

@@ -75,6 +75,11 @@ internal sealed partial class StoreReplica
             throw NodeErrors.ResponseTooLarge(bytes, most);
         }
 
+        if (node.Configuration.Members.Count == 1)
+        {
+            Reads.ReadDeciding(command);
+        }
+
         long cost = SpaceCost.Of(command);
         long reserve =
             command is TransactionCommand { Transaction: var own } && JobKeyForm.AddsBacklog(own) ? JobReserveBytes : 0;
@@ -300,7 +305,9 @@ internal sealed partial class StoreReplica
         }
 
         Observer?.Written(command, body.Payload.Length, response, activity);
-        return response.Outcome.Code == 0 ? response : throw Refusals.ToException((LoomErrorCode)response.Outcome.Code);
+        return response.Outcome.Code != 0 ? throw Refusals.ToException((LoomErrorCode)response.Outcome.Code)
+            : response.Result is LoomException damage ? throw NodeErrors.ResponseDamaged(damage)
+            : response;
     }
 
     private async ValueTask WaitForRevisionAsync(long revision, CancellationToken cancellationToken)

@@ -118,7 +118,7 @@ internal sealed class StateInstallation : IStateInstallation, IStateSink
 
     void IStateSink.Take(in StateRecord record)
     {
-        records.Records.Append(record.At, record.Bytes.Span, At.Index);
+        records.Records.Append(record.At, record.Bytes.Span);
 
         // The newest comes last, and a tombstone has none.
         lease = RecordCodec.ReadHeader(record.At, record.Bytes.Span).Lease;

@@ -74,8 +74,7 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
                 Records = header.Content.Records,
                 Bytes = header.Content.Bytes,
             };
-            ScanRecords(name, file, header);
-            return report;
+            return ScanRecords(report, file, header);
         }
         catch (Exception e) when (e is LoomException or RaftException or IOException or UnauthorizedAccessException)
         {
@@ -83,7 +82,7 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
         }
     }
 
-    private void ScanRecords(string name, CheckpointFile file, StateHeader header)
+    private CheckpointReport ScanRecords(CheckpointReport report, CheckpointFile file, StateHeader header)
     {
         string directory = RecordGenerations.PathOf(path, file.Generation);
         RecordLogScan scan = new(
@@ -93,15 +92,17 @@ internal sealed class CheckpointInspector(string path, ulong cluster, MemberId m
         );
         try
         {
-            scan.Run(LogExtent.Of(name, file), new IndexRebuild(header));
+            scan.Run(LogExtent.Of(report.File, file), new IndexRebuild(header));
+            return report;
         }
         catch (LoomException e) when (new HintFiles(directory, file.SegmentBytes).List().Count > 0)
         {
-            throw new LoomException(
-                e.Code,
-                $"{e.Text} A start may not notice this, because it skips files that have hints. If there are other members, delete hints.* in {directory} first.",
-                inner: e
-            );
+            return report with
+            {
+                HasHints = true,
+                Damage =
+                    $"{e.Message} A start may not notice this, because it skips files that have hints. If there are other members, delete hints.* in {directory} first.",
+            };
         }
     }
 }

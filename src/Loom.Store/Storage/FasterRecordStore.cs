@@ -90,7 +90,16 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <remarks>Files that the checkpoint before still needs count until they are deleted.</remarks>
     public long SizeBytes => store.Log.TailAddress - device.Files.FirstAddress;
 
-    public bool WantsCheckpoint => reclaim is { WantsCheckpoint: true };
+    /// <inheritdoc/>
+    /// <remarks>It throws if the store has failed. So the member stops also when nothing is written.</remarks>
+    public bool WantsCheckpoint
+    {
+        get
+        {
+            errors.ThrowIfAny();
+            return reclaim is { WantsCheckpoint: true };
+        }
+    }
 
     /// <inheritdoc/>
     /// <remarks>
@@ -106,6 +115,8 @@ internal sealed class FasterRecordStore : IRecordStore
     internal DiskReads Disk => disk;
 
     internal RecordScrub Scrub => scrub;
+
+    internal RecordErrors Errors => errors;
 
     /// <summary>Where the log begins.</summary>
     internal long BeginAddress => addresses.Begin;
@@ -229,7 +240,7 @@ internal sealed class FasterRecordStore : IRecordStore
         return device.Reserve.TryAllocate(store.Log.TailAddress + bytes + (pages * largest), out obstacle);
     }
 
-    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) => writer.Append(key, record);
+    public void Append(RecordKey key, ReadOnlySpan<byte> record) => writer.Append(key, record);
 
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => reads.TryRead(key, out record);
 

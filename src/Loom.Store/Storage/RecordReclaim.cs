@@ -89,6 +89,9 @@ internal sealed class RecordReclaim
     /// <summary>For tests: called with the address of each page before it is looked at.</summary>
     internal Action<long>? BeforePage { get; set; }
 
+    /// <summary>It met damage on a member that is alone, and gives nothing back any more.</summary>
+    internal bool IsEnded { get; private set; }
+
     /// <summary>A checkpoint would let files go: there are some below the begin of the log.</summary>
     public bool WantsCheckpoint => device.Files.FirstAddress + device.SegmentBytes <= addresses.Begin;
 
@@ -143,6 +146,13 @@ internal sealed class RecordReclaim
         catch (LoomException) when (closed)
         {
             // What it worked on is being closed.
+        }
+        catch (LoomException damage) when (damage.Code == LoomErrorCode.Corruption && scrub.HasOnlyCopy)
+        {
+            // With other members this member stops, and its restart repairs it. Alone, it must serve until the backup.
+            // It stays "working", so it never starts again.
+            IsEnded = true;
+            return;
         }
 
         moving.Clear();

@@ -35,6 +35,9 @@ internal sealed class RecordScrub(
     /// <summary>The first damage that a read or the scrub has found, and what to do; null: none.</summary>
     public string? Damage => Volatile.Read(ref damage);
 
+    /// <summary>No other member has these records.</summary>
+    public bool HasOnlyCopy => options.IsAlone();
+
     /// <summary>For tests: how often all files were verified.</summary>
     internal int Rounds { get; private set; }
 
@@ -74,7 +77,7 @@ internal sealed class RecordScrub(
 
     private LoomException Note(long segment, string where)
     {
-        bool isAlone = options.IsAlone();
+        bool isAlone = HasOnlyCopy;
         if (!isAlone)
         {
             hints.TryDelete(segment);

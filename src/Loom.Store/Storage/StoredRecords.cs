@@ -62,7 +62,7 @@ internal sealed class StoredRecords : IRecordStore, IRecordReads
         return new StoredRecords(path, checkpoint.SegmentBytes, [.. keys], [.. addresses]);
     }
 
-    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) => appended[key] = record.ToArray();
+    public void Append(RecordKey key, ReadOnlySpan<byte> record) => appended[key] = record.ToArray();
 
     public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record)
     {

@@ -48,7 +48,7 @@ internal sealed class MemoryRecordStore(
         }
     }
 
-    public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex)
+    public void Append(RecordKey key, ReadOnlySpan<byte> record)
     {
         Appending?.Invoke();
         byte[] copy = record.ToArray();

@@ -22,4 +22,15 @@ internal sealed class NodeAddressesTests
 
         Assert.That(new NodeAddresses().Of(other, raft), Is.EqualTo(new[] { shown }));
     }
+
+    [Test]
+    public async Task A_member_shows_what_it_advertises_before_the_leader_has_written_that_down()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        RaftNodeStatus raft = store.Status.Raft;
+        Member self = new(raft.MemberId, 1, "a", "west", MemberRole.Voter, [], []);
+        NodeAddresses addresses = new() { Advertised = ["http://a:2379"], Bound = ["http://0.0.0.0:2379"] };
+
+        Assert.That(addresses.Of(self, raft), Is.EqualTo(addresses.Advertised));
+    }
 }

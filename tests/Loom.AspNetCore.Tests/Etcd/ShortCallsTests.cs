@@ -102,25 +102,25 @@ internal sealed class ShortCallsTests
         Assert.That(pages[0].Response(RangeResponse.Parser).Kvs.Single().Value, Has.Length.EqualTo(100_000));
     }
 
-    // Method: only the short way escapes spaces. A request takes it if its message is there in time, so it is repeated.
     [Test]
     public async Task A_refusal_has_the_same_trailers_on_both_ways()
     {
         using HttpClient http = new() { BaseAddress = new Uri("http://" + node.Endpoint) };
-        Dictionary<string, string> generic = await RefusalAsync(http, "application/grpc+proto");
-        Dictionary<string, string> direct = generic;
-        for (int i = 0; i < 2000 && !direct["grpc-message"].Contains('%', StringComparison.Ordinal); i++)
-        {
-            direct = await RefusalAsync(http, "application/grpc");
-        }
+        Dictionary<string, string> generic = await GenericRefusalAsync(http);
+        Dictionary<string, string> direct = (await ServeAsync("Put", new PutRequest(Put) { Lease = 7 }))
+            .Http.Response.Headers.Where(header => header.Key != "Content-Type")
+            .ToDictionary(header => header.Key.ToLowerInvariant(), header => header.Value.Single()!.TrimEnd('='));
 
-        Assert.That(direct["grpc-message"], Is.EqualTo("etcdserver%3A%20requested%20lease%20not%20found"));
-        direct["grpc-message"] = Uri.UnescapeDataString(direct["grpc-message"]);
+        Assert.That(direct["grpc-message"], Is.EqualTo("etcdserver: requested lease not found"));
         Assert.That(direct, Is.EquivalentTo(generic));
         Assert.That(direct, Has.Count.GreaterThan(3));
     }
 
-    private static async Task<Dictionary<string, string>> RefusalAsync(HttpClient http, string type)
+    [Test]
+    public void A_message_is_escaped_as_gRPC_says() =>
+        Assert.That(ShortCalls.Escape("a: 5 % ü~\n"), Is.EqualTo("a: 5 %25 %C3%BC~%0A"));
+
+    private static async Task<Dictionary<string, string>> GenericRefusalAsync(HttpClient http)
     {
         using HttpRequestMessage request = new(HttpMethod.Post, Service + "Put")
         {
@@ -128,7 +128,7 @@ internal sealed class ShortCallsTests
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Content = new ByteArrayContent(Frame(new PutRequest(Put) { Lease = 7 }))
             {
-                Headers = { ContentType = new(type) },
+                Headers = { ContentType = new("application/grpc+proto") },
             },
         };
         using HttpResponseMessage response = await http.SendAsync(request);

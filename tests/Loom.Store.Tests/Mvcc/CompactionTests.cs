@@ -18,7 +18,7 @@ internal sealed class CompactionTests
             for (int key = 0; key < 20; key++)
             {
                 index.Put([(byte)key], new(++revision, 0), revision, 1);
-                records.Append(new(revision, 0), [1], 0);
+                records.Append(new(revision, 0), [1]);
             }
 
             index.Publish();

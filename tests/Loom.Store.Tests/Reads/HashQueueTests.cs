@@ -117,8 +117,7 @@ internal sealed class HashQueueTests
 
         public void LetGo() => gate.Set();
 
-        public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) =>
-            records.Append(key, record, appliedIndex);
+        public void Append(RecordKey key, ReadOnlySpan<byte> record) => records.Append(key, record);
 
         public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => records.TryRead(key, out record);
 

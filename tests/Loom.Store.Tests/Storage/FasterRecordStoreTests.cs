@@ -33,7 +33,7 @@ public sealed class FasterRecordStoreTests
         for (int i = 1; i <= count; i++)
         {
             // Sub far above 65,535 belongs to a large delete-range (S1).
-            store.Append(Key(i), Value(Key(i)), i);
+            store.Append(Key(i), Value(Key(i)));
         }
 
         Assert.That(store.SizeBytes, Is.GreaterThan(2 * Small.MemoryBytes), "most of it is on the disk");
@@ -80,7 +80,7 @@ public sealed class FasterRecordStoreTests
 
         for (int i = 1; i <= 20_000 && failure is null; i++)
         {
-            store.Append(Key(i), Value(Key(i)), i);
+            store.Append(Key(i), Value(Key(i)));
             Volatile.Write(ref head, i);
         }
 
@@ -138,7 +138,7 @@ public sealed class FasterRecordStoreTests
         using FasterRecordStore store = FasterRecordStore.Open(directory, Small);
         for (int i = 1; i <= 40_000; i++)
         {
-            store.Append(Key(i), Value(Key(i)), i);
+            store.Append(Key(i), Value(Key(i)));
         }
 
         // Flip one byte inside the value of some records, found by their content.
@@ -184,7 +184,7 @@ public sealed class FasterRecordStoreTests
         });
         for (int i = 1; i <= 40_000; i++)
         {
-            store.Append(Key(i), Value(Key(i)), i);
+            store.Append(Key(i), Value(Key(i)));
         }
 
         // Random bytes over the first file, headers and lengths included.
@@ -245,7 +245,7 @@ public sealed class FasterRecordStoreTests
         {
             for (int i = 1; i <= 500_000; i++)
             {
-                store.Append(Key(i), Value(Key(i)), i);
+                store.Append(Key(i), Value(Key(i)));
             }
         })!;
         Assert.Multiple(() =>
@@ -396,7 +396,7 @@ public sealed class FasterRecordStoreTests
         FasterRecordStore store = FasterRecordStore.Open(directory, Small, onError);
         for (int i = 1; i <= 40_000; i++)
         {
-            store.Append(Key(i), Value(Key(i)), i);
+            store.Append(Key(i), Value(Key(i)));
         }
 
         return store;
@@ -406,11 +406,11 @@ public sealed class FasterRecordStoreTests
     public void A_replayed_record_writes_nothing_and_a_different_one_is_refused()
     {
         using FasterRecordStore store = FasterRecordStore.Open(directory, Small);
-        store.Append(new(1, 0), "one"u8, 1);
+        store.Append(new(1, 0), "one"u8);
         long size = store.SizeBytes;
-        store.Append(new(1, 0), "one"u8, 1);
+        store.Append(new(1, 0), "one"u8);
         Assert.That(store.SizeBytes, Is.EqualTo(size));
-        Assert.Throws<InvalidOperationException>(() => store.Append(new(1, 0), "two"u8, 1));
+        Assert.Throws<InvalidOperationException>(() => store.Append(new(1, 0), "two"u8));
     }
 
     [Test]
@@ -421,7 +421,7 @@ public sealed class FasterRecordStoreTests
         new Random(1).NextBytes(large);
         for (int i = 1; i <= 20; i++)
         {
-            store.Append(new(i, 0), large, i);
+            store.Append(new(i, 0), large);
         }
 
         for (int i = 1; i <= 20; i++)
@@ -441,13 +441,11 @@ public sealed class FasterRecordStoreTests
             Change change = new(at, false, "key"u8.ToArray(), value, 3, 2, 1);
             byte[] record = new byte[RecordCodec.Size(change)];
             RecordCodec.Write(change, record);
-            store.Append(at, record, 21);
+            store.Append(at, record);
             Assert.That(store.TryRead(at, out ReadOnlyMemory<byte> found) && found.Span.SequenceEqual(record), Is.True);
         }
 
-        Assert.Throws<ArgumentOutOfRangeException>(() =>
-            store.Append(new(22, 0), new byte[RecordPieces.MaxBytes + 1], 22)
-        );
+        Assert.Throws<ArgumentOutOfRangeException>(() => store.Append(new(22, 0), new byte[RecordPieces.MaxBytes + 1]));
     }
 
     [Test]
@@ -458,7 +456,7 @@ public sealed class FasterRecordStoreTests
         {
             for (int i = 1; i <= 40_000; i++)
             {
-                store.Append(Key(i), Value(Key(i)), i);
+                store.Append(Key(i), Value(Key(i)));
             }
         }
 

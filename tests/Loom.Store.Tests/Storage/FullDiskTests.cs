@@ -81,7 +81,7 @@ internal sealed class FullDiskTests
 
                 foreach (int size in sizes)
                 {
-                    store.Append(new RecordKey(++revision, 0), new byte[size], revision);
+                    store.Append(new RecordKey(++revision, 0), new byte[size]);
                 }
 
                 // Sooner or later the whole page is written that holds the last of them. (FASTER's log begins at 64.)
@@ -228,7 +228,7 @@ internal sealed class FullDiskTests
         };
         for (int i = 1; i <= 20; i++)
         {
-            store.Append(new RecordKey(i, 0), new byte[FasterRecordStore.MaxRecordBytes], i);
+            store.Append(new RecordKey(i, 0), new byte[FasterRecordStore.MaxRecordBytes]);
         }
 
         Assert.That(exception, Is.Null);

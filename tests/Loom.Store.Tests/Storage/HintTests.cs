@@ -94,10 +94,9 @@ internal sealed class HintTests
         Overwrite("hlog.log.0", 1000, "damage"u8);
         CheckpointFiles files = new(root);
         CheckpointFile newest = files.Read(files.List()[0]);
-        Assert.That(
-            new CheckpointInspector(root, newest.ClusterId, newest.Member).Run()[0].Damage,
-            Does.Contain("hlog.log.0 is damaged at offset 64").And.Contain("delete hints.*")
-        );
+        CheckpointReport report = new CheckpointInspector(root, newest.ClusterId, newest.Member).Run()[0];
+        Assert.That(report.Damage, Does.Contain("hlog.log.0 is damaged at offset 64").And.Contain("delete hints.*"));
+        Assert.That(report.HasHints);
     }
 
     [TestCase(1000, 1, TestName = "The scrub finds a changed value")]

@@ -121,8 +121,7 @@ internal sealed class WatchHistoryTests
 
         public long SizeBytes => inner.SizeBytes;
 
-        public void Append(RecordKey key, ReadOnlySpan<byte> record, long appliedIndex) =>
-            inner.Append(key, record, appliedIndex);
+        public void Append(RecordKey key, ReadOnlySpan<byte> record) => inner.Append(key, record);
 
         public bool TryRead(RecordKey key, out ReadOnlyMemory<byte> record) => inner.TryRead(key, out record);
 

@@ -1,0 +1,62 @@
+using Loom.Store.Commands;
+using Loom.Store.Mvcc;
+
+namespace Loom.Store.Rules;
+
+/// <summary>
+/// The records on which the outcome of a command depends: compared values, and what a put keeps. If one is damaged,
+/// the entry can never be applied on this member. So a member that is alone reads them before it proposes.
+/// </summary>
+/// <remarks>Both branches count, and <see cref="RequestWork"/> has bounded them.</remarks>
+internal static class DecidingRecords
+{
+    /// <exception cref="LoomException">One is damaged.</exception>
+    public static void Read(Command command, in ReadView state)
+    {
+        if (command is PutCommand put)
+        {
+            Read(put.Put, state);
+        }
+        else if (command is TransactionCommand transaction)
+        {
+            Read(transaction.Transaction, state);
+        }
+    }
+
+    private static void Read(Transaction transaction, in ReadView state)
+    {
+        for (int i = 0; i < transaction.Compares.Count; i++)
+        {
+            if (transaction.Compares[i] is { Target: CompareTarget.Value } compare)
+            {
+                _ = CompareRule.Holds(compare, state);
+            }
+        }
+
+        Read(transaction.Success, state);
+        Read(transaction.Failure, state);
+    }
+
+    private static void Read(IReadOnlyList<Operation> operations, in ReadView state)
+    {
+        for (int i = 0; i < operations.Count; i++)
+        {
+            if (operations[i] is PutOperation put)
+            {
+                Read(put, state);
+            }
+            else if (operations[i] is NestedOperation nested)
+            {
+                Read(nested.Transaction, state);
+            }
+        }
+    }
+
+    private static void Read(PutOperation put, in ReadView state)
+    {
+        if (put.IgnoreValue || put.IgnoreLease)
+        {
+            _ = state.Find(put.Key, 0);
+        }
+    }
+}

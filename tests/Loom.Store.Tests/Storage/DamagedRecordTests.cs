@@ -1,0 +1,120 @@
+using Loom.Raft;
+using Loom.Store.Storage;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Storage;
+
+/// <summary>A member that is alone has no second copy. No call may stop it for good over one damaged record.</summary>
+internal sealed class DamagedRecordTests
+{
+    private static readonly byte[] Key = "damaged"u8.ToArray();
+    private static readonly PutOperation Other = new("other"u8.ToArray(), "1"u8.ToArray());
+
+    private LoomOptions options = null!;
+    private LoomStore store = null!;
+
+    private FasterRecordStore Records => (FasterRecordStore)store.Replica.Machine.Records;
+
+    [SetUp]
+    public async Task OpenAndDamageAsync()
+    {
+        options = new()
+        {
+            DataDirectory = Directory.CreateTempSubdirectory("loom-damaged-").FullName,
+            RecordMemoryBytes = 16 << 20,
+        };
+        store = await LoomStore.OpenAsync(options);
+        await store.PutAsync(Key, new byte[10_000]);
+        for (int i = 0; i < 44; i++)
+        {
+            await store.PutAsync($"fill/{i}", new byte[1_000_000]);
+        }
+
+        using FileStream file = new(
+            Records.Device.FileName + ".0",
+            FileMode.Open,
+            FileAccess.Write,
+            FileShare.ReadWrite
+        );
+        file.Position = 5000;
+        file.Write("damage"u8);
+    }
+
+    [TearDown]
+    public async Task CloseAsync()
+    {
+        await store.DisposeAsync();
+        Directory.Delete(options.DataDirectory, recursive: true);
+    }
+
+    [Test]
+    public async Task A_write_whose_outcome_depends_on_it_is_refused_before_it_reaches_the_log()
+    {
+        Transaction byValue = new([new(KeyRange.Single(Key), CompareTarget.Value, CompareResult.Equal)], [Other], []);
+        Transaction[] writes =
+        [
+            byValue,
+            new([new(KeyRange.Prefix("d"), CompareTarget.Value, CompareResult.Equal)], [], [Other]),
+            new([], [new NestedOperation(byValue)], []),
+            new([], [new PutOperation(Key, default) { IgnoreLease = true }], []),
+        ];
+        long revision = store.Status.Revision.Number;
+        foreach (Transaction write in writes)
+        {
+            await RequireRefusedAsync(() => store.TransactAsync(write).AsTask(), WriteOutcome.NotApplied);
+        }
+
+        PutOperation keeping = new(Key, default) { IgnoreValue = true };
+        await RequireRefusedAsync(() => store.PutAsync(keeping).AsTask(), WriteOutcome.NotApplied);
+        Assert.That((await store.PutAsync(Other)).Revision.Number, Is.EqualTo(revision + 1));
+    }
+
+    [Test]
+    public async Task A_write_that_would_return_it_is_applied_once_and_its_caller_gets_an_error()
+    {
+        long revision = store.Status.Revision.Number;
+        Transaction[] writes =
+        [
+            new([], [Other, new RangeOperation(new(KeyRange.Single(Key)))], []),
+            new([], [Other, new PutOperation(Key, "new"u8.ToArray()) { PreviousValue = true }], []),
+        ];
+        foreach (Transaction write in writes)
+        {
+            await RequireRefusedAsync(() => store.TransactAsync(write).AsTask(), WriteOutcome.Unknown);
+        }
+
+        await store.ReadBarrierAsync();
+        Assert.That(store.Get(Key)!.Value.ToArray(), Is.EqualTo("new"u8.ToArray()));
+        Assert.That(store.Get(Other.Key)!.Version, Is.EqualTo(2));
+        Assert.That(store.Status.Revision.Number, Is.EqualTo(revision + 2));
+    }
+
+    [Test]
+    public async Task A_compaction_leaves_the_damaged_file_where_it_is()
+    {
+        await store.DeleteAsync(new DeleteOperation(KeyRange.Prefix("fill/")));
+        await store.Maintenance.CompactAsync(await store.PutAsync(Key, "new"u8.ToArray()));
+        Assert.That(() => Records.Damage, Is.Not.Null.After(60_000, 10), "giving space back has met it");
+        Assert.That(() => Records.Reclaimer!.IsEnded, Is.True.After(60_000, 10));
+
+        await store.PutAsync(Other);
+        Assert.That(store.Get(Key)!.Value.ToArray(), Is.EqualTo("new"u8.ToArray()));
+    }
+
+    [Test]
+    public void A_member_whose_record_store_has_failed_stops_though_nothing_is_written()
+    {
+        Assert.That(
+            () => store.Status.Raft.CheckpointIndex == store.Status.Raft.AppliedIndex,
+            Is.True.After(60_000, 10)
+        );
+        Records.Errors.Report(new IOException("the disk is gone"));
+        Assert.That(() => store.Status.Raft.Failure ?? "", Does.Contain("the disk is gone").After(20_000, 10));
+    }
+
+    private static async Task RequireRefusedAsync(Func<Task> write, WriteOutcome outcome)
+    {
+        LoomException error = (await Assert.CatchAsync<LoomException>(() => write()))!;
+        Assert.That((error.Code, error.Outcome), Is.EqualTo((LoomErrorCode.Corruption, outcome)));
+    }
+}
