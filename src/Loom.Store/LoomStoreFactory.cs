@@ -31,6 +31,9 @@ internal static class LoomStoreFactory
     // An applier that pauses for less has found space, or takes less in at a time.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
+    // How long a thread that has met damage waits to learn whether there are other members.
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
+
     public static async ValueTask<StoreReplica> OpenAsync(LoomOptions options, CancellationToken cancellationToken)
     {
         if (options.TestReplica is StoreReplica lent)
@@ -56,12 +59,18 @@ internal static class LoomStoreFactory
 
         // An observer's records do not outlive its process, so no older version ever opens them.
         bool MayGoBack() => scratch is null && !(node?.Configuration.FeatureLevel >= FeatureLevel.RecordAddresses);
-        bool HasOnlyCopy() => scratch is null && node?.Configuration.Members.Count == 1;
+
+        // Damage may be met while the node still opens. If that does not end, the member assumes the worse case.
+        TaskCompletionSource opening = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        bool HasOnlyCopy() =>
+            scratch is null
+            && !(opening.Task.Wait(OpenTimeout, CancellationToken.None) && node?.Configuration.Members.Count > 1);
         LoomStateMachine machine = new(new KeyIndex(), Records(copy, MayGoBack, HasOnlyCopy)) { Audit = Audit(copy) };
         EventKeeper? events = null;
         try
         {
             node = await RaftNode.OpenAsync(copy.ToRaft(), machine, cancellationToken).ConfigureAwait(false);
+            opening.SetResult();
 
             // Only now the directory is locked, and is the one that stays: a damaged one was put aside.
             events = new EventKeeper(journal, node, copy);
@@ -102,6 +111,7 @@ internal static class LoomStoreFactory
         }
         catch (Exception exception)
         {
+            _ = opening.TrySetResult();
             if (events is not null)
             {
                 await events.DisposeAsync().ConfigureAwait(false);

@@ -98,7 +98,16 @@ internal sealed class DamagedRecordTests
         Assert.That(() => Records.Reclaimer!.IsEnded, Is.True.After(60_000, 10));
 
         await store.PutAsync(Other);
-        Assert.That(store.Get(Key)!.Value.ToArray(), Is.EqualTo("new"u8.ToArray()));
+
+        // A start goes on with giving space back, before it knows its members.
+        for (int start = 0; start < 2; start++)
+        {
+            await store.DisposeAsync();
+            store = await LoomStore.OpenAsync(options);
+            Assert.That(() => Records.Damage, Is.Not.Null.After(60_000, 10));
+            Assert.That(Records.Damage, Does.Contain("the only copy"));
+            Assert.That(await store.GetAsync<string>("damaged"), Is.EqualTo("new"));
+        }
     }
 
     [Test]
