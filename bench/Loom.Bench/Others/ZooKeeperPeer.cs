@@ -90,7 +90,18 @@ internal sealed class ZooKeeperPeer(string root) : OtherPeer(root, portsPerNode:
             .. Enumerable.Range(0, Ports.Length).Select(i => $"server.{i + 1}=127.0.0.1:{PortOf(i, 1)}:{PortOf(i, 2)}"),
         ];
 
-    private Socket Open(int index) => Dial(index, socket => ZooKeeperWire.OpenSession(socket, SessionMilliseconds));
+    /// <summary>Once a server did not respond to a new session. Opening is not measured, so it is repeated.</summary>
+    private Socket Open(int index, int attempts = 3)
+    {
+        try
+        {
+            return Dial(index, socket => ZooKeeperWire.OpenSession(socket, SessionMilliseconds));
+        }
+        catch (IOException) when (attempts > 1)
+        {
+            return Open(index, attempts - 1);
+        }
+    }
 
     /// <summary>A server names its role once it serves clients.</summary>
     private bool Is(int index, string role)
