@@ -30,6 +30,9 @@ internal sealed class DamagedRecordTests
             await store.PutAsync($"fill/{i}", new byte[1_000_000]);
         }
 
+        // Without hints, a start would find the damage, and rebuild the records from the log.
+        string hints = Path.Combine(Path.GetDirectoryName(Records.Device.FileName)!, "hints.0");
+        Assert.That(() => File.Exists(hints), Is.True.After(60_000, 10));
         using FileStream file = new(
             Records.Device.FileName + ".0",
             FileMode.Open,

@@ -289,8 +289,10 @@ internal sealed class SpaceReclaimTests
         }
 
         live.Compact(live.Machine.Revision);
-        live.Settle();
-        Assert.That(() => live.Fault?.Message, Does.Contain("hlog.log.0 is damaged at offset").After(60_000, 20));
+        while (live.Machine.Trimming.Step(1000)) { }
+
+        Assert.That(() => live.Fault?.Message ?? "", Does.Contain("hlog.log.0 is damaged at offset").After(60_000, 20));
+        Assert.That(() => live.Machine.WantsCheckpoint, Throws.InstanceOf<LoomException>());
         Assert.That(() => live.Put(1), Throws.InstanceOf<LoomException>());
     }
 
