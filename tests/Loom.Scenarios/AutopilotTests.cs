@@ -35,7 +35,7 @@ public sealed class AutopilotTests
 
         // While the votes change, the new voters count already, and the advice is still the one that led to it.
         await UntilAsync(cluster, "two standbys have votes", async () =>
-            (await RunAsync(cluster, "autopilot")).Contains(
+            (await RunAsync(cluster, "status")).Contains(
                 "vote until all voters have been well",
                 StringComparison.Ordinal
             )
@@ -65,7 +65,7 @@ public sealed class AutopilotTests
         }
         catch (AssertionException)
         {
-            TestContext.Out.WriteLine(await RunAsync(cluster, "status") + await RunAsync(cluster, "autopilot"));
+            TestContext.Out.WriteLine(await RunAsync(cluster, "status"));
             throw;
         }
 

@@ -69,7 +69,7 @@ public sealed class ScheduledBackupTests
         string backup = LoomBackup.List(Folder).Last(file => file.Member == "south").Path;
         await RunAsync("backup", "test", backup, "--backup-key-file", KeyFile);
         using ProcessCluster restored = Clusters.NewThree(Path.Combine(root, "new"));
-        string[] restore = ["restore", backup, $"--backup-key-file={KeyFile}", "--bump-revision=0"];
+        string[] restore = ["backup", "restore", backup, $"--backup-key-file={KeyFile}", "--bump-revision=0"];
         await Task.WhenAll(restored.Members.Select(member => RunAsync([.. restore, .. restored.FlagsOf(member)])));
         await restored.ServeAsync();
         Assert.That(restored.Members.Select(node => HashOf(node, revision)), Has.All.EqualTo(hash));

@@ -42,7 +42,7 @@ internal sealed class ProcessCluster : IDisposable
 
     public IEnumerable<MemberProcess> In(string datacenter) => Members.Where(member => member.Datacenter == datacenter);
 
-    /// <summary>The flags that <c>loom serve</c> and <c>loom restore</c> share.</summary>
+    /// <summary>The flags that <c>loom serve</c> and <c>loom backup restore</c> share.</summary>
     public string[] FlagsOf(MemberProcess member) =>
         [
             "--name",

@@ -46,12 +46,6 @@ internal static class LoomCommandLine
         }
 
         ParseResult parsed = root.Parse(arguments);
-        if (OldSpellings.Translate(root, arguments, parsed) is var (translated, warning))
-        {
-            await context.Error.WriteLineAsync(warning);
-            parsed = root.Parse(translated);
-        }
-
         if (parsed.Action is ParseErrorAction || OptionAsArgument(parsed) is not null)
         {
             WriteUsageError(context.Error, parsed);
@@ -110,11 +104,9 @@ internal static class LoomCommandLine
                     PlanCommand.Create(common),
                     Importing.ImportCommand.Create(common),
                     WhyCommand.Create(common),
-                    Hidden(AutopilotCommand.Create(common)),
                     EventsCommand.Create(common),
                     AuditCommand.Create(common, context),
                     BackupCommands.Create(common),
-                    Hidden(RestoreCommand.Create(common)),
                     VerifyCommand.Create(common),
                     RecoverCommand.Create(common),
                     CompactCommand.Create(common),
@@ -136,13 +128,6 @@ internal static class LoomCommandLine
         }
 
         return root;
-    }
-
-    /// <summary>Another command does its work now. Scripts may still call it.</summary>
-    private static Command Hidden(Command command)
-    {
-        command.Hidden = true;
-        return command;
     }
 
     /// <summary>One line with the word that was not understood, one with the nearest that would be.</summary>

@@ -31,7 +31,6 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(AlarmOutput))]
 [JsonSerializable(typeof(AuditOutput))]
 [JsonSerializable(typeof(AuthOutput))]
-[JsonSerializable(typeof(AutopilotOutput))]
 [JsonSerializable(typeof(BackupFileOutput))]
 [JsonSerializable(typeof(BackupKeyOutput))]
 [JsonSerializable(typeof(BackupListOutput))]

@@ -68,7 +68,7 @@ public sealed class S3BackupTests
         );
         Assert.That(await RunAsync(1, "verify", url), Does.Contain("is encrypted with the key"));
         Assert.That(
-            await RunAsync(1, "restore", Url("restore/none"), "--data-dir", root + "/none"),
+            await RunAsync(1, "backup", "restore", Url("restore/none"), "--data-dir", root + "/none"),
             Does.Contain("no such object")
         );
 
@@ -76,6 +76,7 @@ public sealed class S3BackupTests
         await RunAsync(
             0,
             [
+                "backup",
                 "restore",
                 url,
                 "--backup-key-file",
@@ -218,7 +219,7 @@ public sealed class S3BackupTests
         relay.BreakAfter(1 << 20);
         string directory = Path.Combine(root, "broken");
         Assert.That(
-            await RunAsync(1, "restore", Url("save/a b%20.backup", relay.Endpoint), "--data-dir", directory),
+            await RunAsync(1, "backup", "restore", Url("save/a b%20.backup", relay.Endpoint), "--data-dir", directory),
             Does.Contain("The storage could not read").And.Not.Contain("damaged")
         );
         Assert.That(Directory.Exists(directory), Is.False);

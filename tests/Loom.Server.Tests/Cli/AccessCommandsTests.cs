@@ -117,13 +117,29 @@ internal sealed class AccessCommandsTests : WithNode
     }
 
     [Test]
-    public async Task The_verbs_of_etcdctl_work_with_a_warning()
+    public async Task The_verbs_of_etcdctl_are_aliases()
     {
         await SaysAsync("user add get --no-password", "OK\n");
         await SaysAsync("user grant-role get root", "OK\n");
         CommandRun run = await LoomAsync("--password get --user get user get get");
         Assert.That(run.Output, Is.EqualTo("root\treadwrite\t'' --prefix\n"), run.Error);
-        Assert.That(run.Error, Is.EqualTo("warning: loom user get is now loom user show\n"));
+        Assert.That(run.Error, Is.Empty);
+        string[] lines =
+        [
+            "role add r",
+            "role grant-permission r read k",
+            "role get r",
+            "role revoke-permission r k",
+            "role delete r",
+            "user revoke-role get root",
+            "user delete get",
+            "put k v",
+            "compaction 2",
+        ];
+        foreach (string line in lines)
+        {
+            Assert.That((await LoomAsync(line)).Code, Is.Zero, line);
+        }
     }
 
     [Test]

@@ -67,7 +67,13 @@ internal sealed class BackupsCommandsTests
             Is.EqualTo(new[] { id })
         );
 
-        CommandRun keyless = await CommandRun.OfAsync("restore", Backup, "--data-dir", Path.Combine(root, "data"));
+        CommandRun keyless = await CommandRun.OfAsync(
+            "backup",
+            "restore",
+            Backup,
+            "--data-dir",
+            Path.Combine(root, "data")
+        );
         Assert.That(keyless.Code, Is.EqualTo(1));
         Assert.That(keyless.Error, Does.Contain($"encrypted with the key {id}").And.Contain("--backup-key-file"));
     }
@@ -106,22 +112,6 @@ internal sealed class BackupsCommandsTests
 
         Assert.That(LoomBackup.List(root).Single().KeyId, Is.EqualTo(id));
         Assert.That((await CommandRun.OfAsync(variables, "backup", "test", Backup)).Code, Is.Zero);
-    }
-
-    [Test]
-    public async Task The_old_spellings_work_with_a_warning()
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        await node.Store.PutAsync("a"u8.ToArray(), "1"u8.ToArray());
-        CommandRun saved = await CommandRun.OfAsync("--endpoints", node.Endpoint, "backup", "--force", Backup);
-        CommandRun listed = await CommandRun.OfAsync("backups", "list", root);
-
-        Assert.That(
-            (saved.Code, saved.Error),
-            Is.EqualTo((0, "warning: loom backup FILE is now loom backup save FILE\n"))
-        );
-        Assert.That(listed.Error, Is.EqualTo("warning: loom backups is now loom backup\n"));
-        Assert.That(listed.Output, Does.Contain(Backup));
     }
 
     [TestCase("list")]

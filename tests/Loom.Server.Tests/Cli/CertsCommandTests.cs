@@ -31,13 +31,14 @@ internal sealed class CertsCommandTests
     public async Task Every_pair_comes_from_its_ca_and_is_good_for_the_hosts()
     {
         string to = Path.Combine(directory, "certs");
-        CommandRun run = await CommandRun.OfAsync("certs", "dev", "--dir", to, "--host", "db.example,10.1.2.3");
+        string[] names = ["localhost", "127.0.0.1", "::1", "db.example", "10.1.2.3"];
+        string all = string.Join(',', names);
+        CommandRun run = await CertsAsync($"init east1={all} west1={all} south1={all}");
         Assert.That(run.Code, Is.Zero, run.Error);
         Assert.That(run.Output, Does.Contain($"{to}/west1/server.crt").And.Contain($"{to}/ca.crt"));
-        string[] names = ["localhost", "127.0.0.1", "::1", "db.example", "10.1.2.3"];
         (string, string, string[])[] expected =
         [
-            ("client", "ca", []),
+            ("root/client", "ca", []),
             ("east1/server", "ca", names),
             ("west1/server", "ca", names),
             ("south1/server", "ca", names),
@@ -65,7 +66,7 @@ internal sealed class CertsCommandTests
     public async Task What_is_there_is_not_replaced()
     {
         File.WriteAllText(Path.Combine(directory, "ca.crt"), "mine");
-        CommandRun run = await CommandRun.OfAsync("certs", "dev", "--dir", directory);
+        CommandRun run = await CommandRun.OfAsync("certs", "init", "a=h", "--dir", directory);
         Assert.That(run.Code, Is.EqualTo(ExitCode.Failure));
         Assert.That(run.Error, Does.Contain("nothing in it is replaced"));
         Assert.That(Directory.EnumerateFileSystemEntries(directory), Has.Exactly(1).Items);
@@ -98,19 +99,10 @@ internal sealed class CertsCommandTests
         Assert.That(await node.StandardError.ReadLineAsync(), Does.Contain("the peer URL http://127.0.0.1:1 is http"));
     }
 
-    [TestCase("--host", "a b", "'a b'")]
-    [TestCase("--host", "db.example:2379", "without a port")]
-    [TestCase("--days", "0", "1 to 36500")]
-    public async Task A_wrong_option_is_told(string option, string value, string told)
-    {
-        CommandRun run = await CommandRun.OfAsync("certs", "dev", "--dir", Path.Combine(directory, "x"), option, value);
-        Assert.That(run.Code, Is.EqualTo(ExitCode.Usage));
-        Assert.That(run.Error, Does.Contain(told));
-    }
-
     [Category(Tier.Slow)]
     [TestCase("init east1", 2, "the member east1 has no host")]
     [TestCase("init a=10.0.1", 2, "'10.0.1' is no host")]
+    [TestCase("init a=db.example:2379", 2, "without a port")]
     [TestCase("init a=h a=i", 2, "a would get two folders")]
     [TestCase("init root=h", 2, "root would get two folders")]
     [TestCase("init ../a=h", 2, "cannot be the name")]

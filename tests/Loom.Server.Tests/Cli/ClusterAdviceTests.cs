@@ -168,7 +168,15 @@ internal sealed class ClusterAdviceTests
 
             Assert.That(Advice.Of(1020), Does.Contain("loom backup restore FILE"));
             Directory.Move(data, data + ".old");
-            CommandRun restore = await CommandRun.OfAsync("restore", backup, "--name", "one", "--data-dir", data);
+            CommandRun restore = await CommandRun.OfAsync(
+                "backup",
+                "restore",
+                backup,
+                "--name",
+                "one",
+                "--data-dir",
+                data
+            );
             Assert.That(restore.Code, Is.Zero, restore.Error);
             using WatchedProcess again = NodeProgram.Serve(directory, flags);
             await again.WaitUntilReadyAsync();

@@ -5,11 +5,11 @@ namespace Loom.Server.Tests.Cli;
 
 internal static class ClusterRestore
 {
-    /// <summary>Runs <c>loom restore</c> with the flags that the member is later served with.</summary>
+    /// <summary>Runs <c>loom backup restore</c> with the flags that the member is later served with.</summary>
     public static Task<CommandRun> RestoreAsync(
         this ProcessCluster cluster,
         string file,
         string name,
         params string[] more
-    ) => CommandRun.OfAsync(["restore", file, .. cluster.FlagsOf(cluster[name]), .. more]);
+    ) => CommandRun.OfAsync(["backup", "restore", file, .. cluster.FlagsOf(cluster[name]), .. more]);
 }

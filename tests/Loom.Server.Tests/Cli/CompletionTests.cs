@@ -65,7 +65,7 @@ internal sealed class CompletionTests
 
         terminal.Type("loom memb\t--endpoints h:1 li\t--outp\tta\t\n");
         Assert.That(await shell.ReadAsync("typed-member"), Is.EqualTo("member --endpoints h:1 list --output table"));
-        terminal.Type("loom restore --output=pl\tnigh\t\n");
-        Assert.That(await shell.ReadAsync("typed-restore"), Is.EqualTo("restore --output=plain nightly.backup"));
+        terminal.Type("loom backup restore --output=pl\tnigh\t\n");
+        Assert.That(await shell.ReadAsync("typed-backup"), Is.EqualTo("backup restore --output=plain nightly.backup"));
     }
 }

@@ -63,7 +63,7 @@ internal sealed class ConfigCommandTests
     {
         using ProcessCluster cluster = new(["a1@a", "b1@b", "c1@c", "c2@c/standby"]);
         await cluster.StartAsync("--autopilot-failover-delay", "0");
-        await UntilAsync(cluster["a1"], "autopilot", "switched off");
+        await UntilAsync(cluster["a1"], "status -o table", "switched off");
         await UntilAsync(cluster["b1"], "config set autopilot-failover-delay 2s", "'off' -> '2s'");
 
         cluster["c1"].Kill();

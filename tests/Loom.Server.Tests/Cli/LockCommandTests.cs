@@ -61,7 +61,7 @@ internal sealed class LockCommandTests : WithNode
         Assert.That(await shell.ReadAsync("order"), Is.EqualTo("first\ndone\netcdctl\nthird 4"));
     }
 
-    [TestCase("--no-wait", "the lock job has another holder")]
+    [TestCase("--wait 0", "the lock job has another holder")]
     [TestCase("--wait 20ms", "the lock job was not free within 20ms")]
     public async Task A_caller_that_gives_up_leaves_the_queue(string option, string problem)
     {
@@ -245,7 +245,6 @@ internal sealed class LockCommandTests : WithNode
 
     [TestCase("lock job true", 2, "'true' is one argument too many")]
     [TestCase("lock job --ttl 0.5s", 2, "--ttl is '0.5s'")]
-    [TestCase("lock job --wait 1s --no-wait", 2, "--wait and --no-wait exclude each other")]
     [TestCase("lock job -- no-such-program", 127, "there is no program 'no-such-program'")]
     public async Task A_mistake_takes_no_lock(string line, int code, string problem)
     {

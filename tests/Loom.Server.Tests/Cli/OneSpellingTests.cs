@@ -35,6 +35,6 @@ internal sealed class OneSpellingTests
     }
 
     [Test]
-    public void Days_are_read_and_written_as_older_members_know_them() =>
+    public void Days_are_read_and_are_written_as_hours_as_Go_does() =>
         Assert.That(GoDuration.Write(GoDuration.Parse("1d12h")!.Value), Is.EqualTo("36h"));
 }

@@ -25,7 +25,9 @@ internal sealed class ProgressTests
         using JsonDocument data = JsonDocument.Parse(await shell.ReadAsync("data"));
         Assert.That(data.RootElement.GetProperty("keys").GetInt32(), Is.EqualTo(1));
 
-        string restore = (await shell.StartOnTerminal("loom restore one --data-dir d -o json").EndAsync()).Output;
+        string restore = (
+            await shell.StartOnTerminal("loom backup restore one --data-dir d -o json").EndAsync()
+        ).Output;
         Assert.That(restore, Does.Match("\rrestore" + Bar).And.Contain(Cleared + "{\"format\""));
 
         string quiet = (await shell.StartOnTerminal("loom backup save two --timeout 60s -q").EndAsync()).Output;

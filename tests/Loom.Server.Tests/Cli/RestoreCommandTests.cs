@@ -39,6 +39,7 @@ internal sealed class RestoreCommandTests
     public async Task The_token_of_the_old_cluster_is_named(string token, bool warns)
     {
         CommandRun run = await CommandRun.OfAsync(
+            "backup",
             "restore",
             file,
             "--data-dir",
@@ -63,6 +64,7 @@ internal sealed class RestoreCommandTests
     {
         string data = Path.Combine(root, "new");
         CommandRun dry = await CommandRun.OfAsync(
+            "backup",
             "restore",
             file,
             "--data-dir",
@@ -77,7 +79,17 @@ internal sealed class RestoreCommandTests
             (dry.Code, dry.Error, Directory.Exists(data)),
             Is.EqualTo((0, "note: dry run, nothing was written\n", false))
         );
-        CommandRun run = await CommandRun.OfAsync("restore", file, "--data-dir", data, "--name", "n1", "-o", "json");
+        CommandRun run = await CommandRun.OfAsync(
+            "backup",
+            "restore",
+            file,
+            "--data-dir",
+            data,
+            "--name",
+            "n1",
+            "-o",
+            "json"
+        );
         Assert.That((run.Code, run.Error), Is.EqualTo((0, "note: start it with: loom serve and the same options\n")));
         Assert.That(
             run.Output.Replace("\"dry_run\":false", "\"dry_run\":true", StringComparison.Ordinal),
@@ -87,7 +99,7 @@ internal sealed class RestoreCommandTests
         Assert.That(json.RootElement.GetProperty("revision").GetInt64(), Is.EqualTo(revision + 1_000_000_000));
         Assert.That((await CommandRun.OfAsync("verify", data)).Output, Does.Contain("starts\tyes: "));
 
-        CommandRun twice = await CommandRun.OfAsync("restore", file, "--data-dir", data, "--name", "n1");
+        CommandRun twice = await CommandRun.OfAsync("backup", "restore", file, "--data-dir", data, "--name", "n1");
         Assert.That(
             (twice.Code, twice.Error),
             Is.EqualTo(
@@ -259,6 +271,7 @@ internal sealed class RestoreCommandTests
     public async Task Members_with_tls_are_restored_without_certificates()
     {
         CommandRun run = await CommandRun.OfAsync(
+            "backup",
             "restore",
             file,
             "--data-dir",
@@ -280,6 +293,7 @@ internal sealed class RestoreCommandTests
         string data = Path.Combine(root, "data");
         string[] name = option == "--name" ? [] : ["--name", "a1"];
         CommandRun run = await CommandRun.OfAsync([
+            "backup",
             "restore",
             file,
             "--data-dir",
@@ -375,7 +389,7 @@ internal sealed class RestoreCommandTests
     }
 
     private Process StartRestore(string backup, string name) =>
-        CommandRun.Start("restore", backup, "--data-dir", Path.Combine(root, name));
+        CommandRun.Start("backup", "restore", backup, "--data-dir", Path.Combine(root, name));
 
     private static async Task<string> OpenAsync(string data, int keys)
     {

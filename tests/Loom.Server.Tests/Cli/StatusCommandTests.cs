@@ -61,12 +61,12 @@ internal sealed class StatusCommandTests
             // A leader looks around a moment after it was elected.
             string endpoint = cluster.Endpoint(member);
             _ = await Wait.UntilAsync(
-                () => CommandRun.OfAsync("autopilot", "--endpoints", endpoint),
-                run => (run.Code, run.Output) == (0, "Nothing to do: every voter is heard.\n")
-            );
-            _ = await Wait.UntilAsync(
                 () => CommandRun.OfAsync("status", "-o", "json", "--endpoints", endpoint),
-                run => run.Output.Contains("\"autopilot\":\"Nothing to do", StringComparison.Ordinal)
+                run =>
+                    run.Output.Contains(
+                        "\"autopilot\":\"Nothing to do: every voter is heard.",
+                        StringComparison.Ordinal
+                    )
             );
         }
     }

@@ -42,7 +42,7 @@ internal sealed class BackupUrlTests
             ["backup", "list", url],
             ["backup", "test", url],
             ["backup", "save", url],
-            ["restore", url],
+            ["backup", "restore", url],
             ["verify", url],
         ];
         foreach (string[] command in commands)

@@ -157,7 +157,7 @@ internal sealed class ServeProcessTests
             loom[0],
             [.. loom[1..], "backup", "save", backup, "--endpoints", endpoint, "--insecure-skip-tls-verify"]
         );
-        Interop.Run(loom[0], [.. loom[1..], "restore", backup, "--data-dir", restored]);
+        Interop.Run(loom[0], [.. loom[1..], "backup", "restore", backup, "--data-dir", restored]);
         const UnixFileMode others =
             UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
         string[] written =

@@ -8,7 +8,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Tls;
 
 /// <summary>
-/// Goal: three datacenters as <c>loom certs dev</c> sets them up, mutual TLS for clients and members: Go's client sees
+/// Goal: three datacenters as <c>loom certs init</c> sets them up, mutual TLS for clients and members: Go's client sees
 /// https URLs and uses them, all certificates and the CA of the members are renewed while writes flow and members
 /// restart, and nothing acknowledged is lost.
 /// </summary>
@@ -17,11 +17,11 @@ internal sealed class PeerTlsClusterTests
 {
     [Test]
     [Category(Tier.Slow)]
-    public async Task Certificates_from_loom_certs_dev_serve_a_cluster_and_are_renewed_while_it_is_written_to()
+    public async Task Certificates_from_loom_certs_init_serve_a_cluster_and_are_renewed_while_it_is_written_to()
     {
         Interop.Require("etcdctl");
         await using ServedCluster cluster = new(clientTls: true, peerTls: true);
-        CommandRun made = await CommandRun.OfAsync("certs", "dev", "--dir", cluster.At("certs"));
+        CommandRun made = await MakeCertificatesAsync(cluster.At("certs"));
         Assert.That(made.Code, Is.Zero, made.Error);
         Start(cluster, "certs");
         await cluster.ReadyAsync();
@@ -70,8 +70,8 @@ internal sealed class PeerTlsClusterTests
     public async Task A_member_with_a_certificate_of_another_ca_stays_outside_and_status_says_why()
     {
         await using ServedCluster cluster = new(clientTls: true, peerTls: true);
-        Assert.That((await CommandRun.OfAsync("certs", "dev", "--dir", cluster.At("certs"))).Code, Is.Zero);
-        Assert.That((await CommandRun.OfAsync("certs", "dev", "--dir", cluster.At("others"))).Code, Is.Zero);
+        Assert.That((await MakeCertificatesAsync(cluster.At("certs"))).Code, Is.Zero);
+        Assert.That((await MakeCertificatesAsync(cluster.At("others"))).Code, Is.Zero);
         Start(cluster, "certs");
         await cluster.ReadyAsync();
         await cluster.StopAsync(2);
@@ -110,6 +110,18 @@ internal sealed class PeerTlsClusterTests
             (await CommandRun.OfAsync("get", "k", "--endpoints", cluster.Endpoint(2))).Output,
             Is.EqualTo("k\tv\n")
         );
+    }
+
+    private static Task<CommandRun> MakeCertificatesAsync(string folder)
+    {
+        IEnumerable<string> members = Enumerable.Range(0, ServedCluster.Count).Select(ServedCluster.Name);
+        return CommandRun.OfAsync([
+            "certs",
+            "init",
+            "--dir",
+            folder,
+            .. members.Select(name => $"{name}=localhost,127.0.0.1"),
+        ]);
     }
 
     private static void UseEtcdctl(ServedCluster cluster)
@@ -193,9 +205,9 @@ internal sealed class PeerTlsClusterTests
             "--cacert",
             cluster.At("certs/ca.crt"),
             "--cert",
-            cluster.At("certs/client.crt"),
+            cluster.At("certs/root/client.crt"),
             "--key",
-            cluster.At("certs/client.key"),
+            cluster.At("certs/root/client.key"),
         ];
 
     private static string Ctl(ServedCluster cluster, int member, params string[] arguments) =>

@@ -18,10 +18,10 @@ internal sealed class RoleCommands(CommandLineOptions common)
         {
             roles.WithName(new("add", "Add a role that permits nothing yet"), AddAsync),
             roles.List(),
-            roles.WithName(new("show", "Show what a role permits"), ShowAsync),
+            roles.WithName(new("show", "Show what a role permits") { Aliases = { "get" } }, ShowAsync),
             roles.Grant(),
             roles.Revoke(),
-            roles.WithName(new("remove", "Remove a role; its users lose it"), RemoveAsync),
+            roles.WithName(new("remove", "Remove a role; its users lose it") { Aliases = { "delete" } }, RemoveAsync),
         };
     }
 
@@ -62,6 +62,7 @@ internal sealed class RoleCommands(CommandLineOptions common)
             role,
             access,
         };
+        command.Aliases.Add("grant-permission");
         RangeArguments range = new();
         range.AddTo(command);
         return common.SetAction(command, async (parsed, session) =>
@@ -98,6 +99,7 @@ internal sealed class RoleCommands(CommandLineOptions common)
     private Command Revoke()
     {
         Command command = new("revoke", "Take a key or a range from a role; write it as it was granted") { role };
+        command.Aliases.Add("revoke-permission");
         RangeArguments range = new();
         range.AddTo(command);
         return common.SetAction(command, (parsed, session) =>

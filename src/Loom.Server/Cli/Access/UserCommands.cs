@@ -15,11 +15,14 @@ internal sealed class UserCommands(CommandLineOptions common)
         {
             users.Add(),
             users.List(),
-            users.WithName(new("show", "Show the roles of a user, and what they permit"), ShowAsync),
+            users.WithName(
+                new("show", "Show the roles of a user, and what they permit") { Aliases = { "get" } },
+                ShowAsync
+            ),
             users.WithName(new("passwd", "Set a new password; the user's tokens end"), ChangePasswordAsync),
-            users.WithRole(new("grant", "Give a user a role"), GrantAsync),
-            users.WithRole(new("revoke", "Take a role from a user"), RevokeAsync),
-            users.WithName(new("remove", "Remove a user"), RemoveAsync),
+            users.WithRole(new("grant", "Give a user a role") { Aliases = { "grant-role" } }, GrantAsync),
+            users.WithRole(new("revoke", "Take a role from a user") { Aliases = { "revoke-role" } }, RevokeAsync),
+            users.WithName(new("remove", "Remove a user") { Aliases = { "delete" } }, RemoveAsync),
         };
     }
 

@@ -9,10 +9,8 @@ namespace Loom.Server.Cli.Backups;
 /// <summary><c>loom backup</c>. Only <c>save</c> calls a member.</summary>
 internal static class BackupCommands
 {
-    public const string Name = "backup";
-
     public static Command Create(CommandLineOptions common) =>
-        new(Name, "Save, list, test and restore backups, and make their keys")
+        new("backup", "Save, list, test and restore backups, and make their keys")
         {
             SaveCommand.Create(common),
             List(common),

@@ -41,7 +41,6 @@ internal sealed class CertsCommands(CommandLineOptions common)
             ),
             certs.Renew(),
             certs.List(),
-            TrialCertificates.Create(common, certs.directory),
         };
     }
 
@@ -165,7 +164,7 @@ internal sealed class CertsCommands(CommandLineOptions common)
                 }
             }));
 
-    public static void Check(string path, bool mustExist)
+    private static void Check(string path, bool mustExist)
     {
         if (path.Length == 0)
         {

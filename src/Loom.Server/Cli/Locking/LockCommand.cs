@@ -19,13 +19,11 @@ internal static class LockCommand
             "--wait",
             "give up with exit code 75 if the lock is not free within this time; 0: at once [no limit]"
         );
-        Option<bool> noWait = new("--no-wait") { Hidden = true };
         Command command = new("lock", "Run a command while holding a lock; exit code 76 when the lock is lost")
         {
             name,
             time,
             wait,
-            noWait,
         };
         new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(
             command
@@ -39,14 +37,9 @@ internal static class LockCommand
                 throw CommandException.Usage("the name of the lock is empty", "write a name such as deploy");
             }
 
-            if (timeout is not null && parsed.GetValue(noWait))
-            {
-                throw CommandException.Usage("--wait and --no-wait exclude each other", "leave one out");
-            }
-
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
             await using LockRun run = new(session, own[0], program);
-            return await run.RunAsync(seconds, parsed.GetValue(noWait) ? TimeSpan.Zero : timeout);
+            return await run.RunAsync(seconds, timeout);
         });
     }
 }

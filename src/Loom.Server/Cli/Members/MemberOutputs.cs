@@ -13,8 +13,6 @@ internal sealed record MemberOutput(
 
 internal sealed record MemberListOutput(IEnumerable<MemberOutput> Members) : IJsonOutput;
 
-internal sealed record AutopilotOutput(string Leader, string Autopilot) : IJsonOutput;
-
 internal sealed record PlanOutput(
     string Plan,
     IEnumerable<PlanCheckOutput> Answers,

@@ -22,6 +22,7 @@ internal static class CompactCommand
             revision,
             all,
         };
+        command.Aliases.Add("compaction");
         return common.SetAction(command, async (parsed, session) =>
         {
             long? given = parsed.GetValue(revision);
