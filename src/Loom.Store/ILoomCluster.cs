@@ -92,7 +92,7 @@ public interface ILoomCluster
     /// which one datacenter could acknowledge writes alone. The reason goes into the log of the leader.</param>
     /// <param name="cancellationToken">Stops the waiting.</param>
     /// <exception cref="LoomException">InvalidRequest: the name or the value is wrong. PermissionDenied: users are
-    /// enabled, and the caller is not root. OlderMember: a member runs a version without settings.</exception>
+    /// enabled, and the caller is not root.</exception>
     /// <exception cref="MembershipException">The cluster refuses the placement goal.</exception>
     ValueTask<SettingChange> ChangeSettingAsync(
         string name,

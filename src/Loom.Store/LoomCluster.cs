@@ -115,7 +115,6 @@ internal sealed class LoomCluster(CallerAccess access) : ILoomCluster, IStorePar
     {
         SettingRequest request = new(name, value, access.Replica.Options);
         await RequireRootAsync(cancellationToken).ConfigureAwait(false);
-        await access.Replica.RequireSettingsAsync(cancellationToken).ConfigureAwait(false);
 
         // The result names the value before, so this replica must know the newest.
         await access.BarrierAsync(cancellationToken).ConfigureAwait(false);

@@ -12,7 +12,6 @@ namespace Loom.Store;
 /// <summary>What <c>loom import</c> asks of a member. The caller must be root.</summary>
 internal sealed class LoomImport(CallerAccess access)
 {
-    private const string Topic = "loom.import";
     private const int KeyPageBytes = 1 << 20;
 
     public int MaxStepBytes => Replica.Options.MaxRequestBytes;
@@ -20,10 +19,6 @@ internal sealed class LoomImport(CallerAccess access)
     public string? CertifiedUser => access.CertifiedUser;
 
     private StoreReplica Replica => access.Replica;
-
-    /// <summary>Tells other members that this version can apply the steps of an import.</summary>
-    public static void Register(MemberRpc rpc) =>
-        _ = rpc.Handle(Topic, static (_, _) => ValueTask.FromResult(Array.Empty<byte>()));
 
     /// <summary>The state with all steps that were acknowledged.</summary>
     public async ValueTask<StateGeneration> StateAsync(CancellationToken cancellationToken)
@@ -40,11 +35,6 @@ internal sealed class LoomImport(CallerAccess access)
     public async ValueTask ApplyAsync(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         ImportStep step = Decode(payload);
-        if (step is ImportBegin && (await StateAsync(cancellationToken).ConfigureAwait(false)).Import is null)
-        {
-            await RequireAllMembersAsync(cancellationToken).ConfigureAwait(false);
-        }
-
         try
         {
             await access.ProposeAsync(step, cancellationToken).ConfigureAwait(false);
@@ -107,21 +97,6 @@ internal sealed class LoomImport(CallerAccess access)
             throw new LoomException(
                 LoomErrorCode.InvalidRequest,
                 $"The request is no step of an import. {exception.Message} Nothing was applied. Use loom import of the members' version."
-            );
-        }
-    }
-
-    /// <summary>An older member would stop at the first step (decision 0071).</summary>
-    private async Task RequireAllMembersAsync(CancellationToken cancellationToken)
-    {
-        IReadOnlyList<MemberResponse> responses = await Replica
-            .Rpc.CallAllAsync(Topic, default, Replica.Options.RequestTimeout, cancellationToken)
-            .ConfigureAwait(false);
-        if (responses.FirstOrDefault(one => one.Problem is not null) is { Problem: { } problem })
-        {
-            throw new LoomException(
-                LoomErrorCode.OlderMember,
-                $"An import begins only while all members run this version: {problem.TrimEnd('.')}. Nothing was applied. Start or upgrade that member."
             );
         }
     }

@@ -57,15 +57,12 @@ internal static class LoomStoreFactory
         copy.LoggerFactory = new JournalLog(journal, copy.LoggerFactory ?? NullLoggerFactory.Instance);
         RaftNode? node = null;
 
-        // An observer's records do not outlive its process, so no older version ever opens them.
-        bool MayGoBack() => scratch is null && !(node?.Configuration.FeatureLevel >= FeatureLevel.RecordAddresses);
-
         // Damage may be met while the node still opens. If that does not end, the member assumes the worse case.
         TaskCompletionSource opening = new(TaskCreationOptions.RunContinuationsAsynchronously);
         bool HasOnlyCopy() =>
             scratch is null
             && !(opening.Task.Wait(OpenTimeout, CancellationToken.None) && node?.Configuration.Members.Count > 1);
-        LoomStateMachine machine = new(new KeyIndex(), Records(copy, MayGoBack, HasOnlyCopy)) { Audit = Audit(copy) };
+        LoomStateMachine machine = new(new KeyIndex(), Records(copy, HasOnlyCopy)) { Audit = Audit(copy) };
         EventKeeper? events = null;
         try
         {
@@ -96,7 +93,6 @@ internal static class LoomStoreFactory
                 ClusterToken = () => node.ClusterToken,
             };
             new DashboardRpcHandlers(replica, metrics.Times, metrics.Reads).Register(node.Rpc);
-            LoomImport.Register(node.Rpc);
             replica.Inspector = new MemberInspector(
                 node,
                 copy,
@@ -301,9 +297,8 @@ internal static class LoomStoreFactory
     }
 
     /// <param name="options">The member's.</param>
-    /// <param name="mayGoBack">Whether a version before feature level 9 may still have to open the files.</param>
     /// <param name="isAlone">Whether no other member has the records.</param>
-    internal static RecordDirectory Records(LoomOptions options, Func<bool> mayGoBack, Func<bool> isAlone)
+    internal static RecordDirectory Records(LoomOptions options, Func<bool> isAlone)
     {
         ILogger log = Log(options);
         return new RecordDirectory(
@@ -311,9 +306,7 @@ internal static class LoomStoreFactory
             new RecordStoreOptions
             {
                 MemoryBytes = PowerOfTwo(options.RecordMemoryBytes),
-                IndexBytes = PowerOfTwo(options.RecordIndexBytes),
                 BeforeAllocate = options.BeforeAllocateRecords,
-                KeepsChains = mayGoBack,
                 IsAlone = isAlone,
                 OnDamage = damage => log.LogError(StoreEvents.RecordFileDamaged, "{Damage}", damage),
             },

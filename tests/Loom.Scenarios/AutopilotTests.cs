@@ -23,9 +23,6 @@ public sealed class AutopilotTests
         using ProcessCluster cluster = await Clusters.SixAsync("--autopilot-failover-delay", "3s");
         using ScenarioWorkload workload = new(cluster, seed: 31);
         workload.Start();
-        await UntilAsync(cluster, "the members can mark stand-ins", async () =>
-            (await cluster.StatusAsync(cluster.Members[0]))?.FeatureLevel >= 7
-        );
         string before = await RolesAsync(cluster);
         MemberProcess leader = await cluster.LeaderAsync();
         foreach (MemberProcess node in cluster.In(leader.Datacenter))

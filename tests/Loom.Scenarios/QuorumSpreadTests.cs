@@ -20,7 +20,6 @@ public sealed class QuorumSpreadTests
     {
         using ProcessCluster cluster = await Clusters.SixAsync("--autopilot-failover-delay", "4s");
         (MemberProcess east, MemberProcess west) = (cluster.In("east").First(), cluster.In("west").First());
-        await cluster.UntilAsync(async () => (await cluster.StatusAsync(east))?.FeatureLevel > 5);
         Each(cluster, "south", node => node.Kill());
         await cluster.UntilAsync(async () => (await VotersAsync(cluster, east)).Any(name => name.EndsWith('2')));
         Each(cluster, "south", node => cluster.Start(node));

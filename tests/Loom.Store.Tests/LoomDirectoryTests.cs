@@ -70,9 +70,7 @@ internal sealed class LoomDirectoryTests
             | UnixFileMode.GroupRead
             | UnixFileMode.GroupExecute;
         Directory.CreateDirectory(theirs, chosen);
-        await (
-            await LoomStore.OpenAsync(new LoomOptions { DataDirectory = theirs, RecordIndexBytes = 1 << 20 })
-        ).DisposeAsync();
+        await (await LoomStore.OpenAsync(new LoomOptions { DataDirectory = theirs })).DisposeAsync();
         Assert.That(File.GetUnixFileMode(theirs), Is.EqualTo(chosen));
         Assert.That(Modes(theirs).Skip(1), Is.Not.Empty.And.All.EndsWith("UserExecute, UserWrite, UserRead"));
     }
@@ -239,7 +237,6 @@ internal sealed class LoomDirectoryTests
                 InitialCluster = members,
                 RequestTimeout = TimeSpan.FromMinutes(1),
                 ListenPeerUrls = members[self].PeerUrls,
-                RecordIndexBytes = 1 << 20,
                 SnapshotCount = 1_000,
             }
         );
@@ -292,8 +289,7 @@ internal sealed class LoomDirectoryTests
                 .Select(i => store.PutAsync(Encoding.ASCII.GetBytes($"key-{i:d6}"), new byte[100 + i]).AsTask())
         );
 
-    private ValueTask<LoomStore> OpenAsync() =>
-        LoomStore.OpenAsync(new LoomOptions { DataDirectory = data, RecordIndexBytes = 1 << 20 });
+    private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
 
     private async Task<bool> StartsAsync()
     {

@@ -490,13 +490,7 @@ internal sealed class LoomRecoveryTests
             cancellationToken
         );
 
-    private static LoomOptions At(string directory) =>
-        new()
-        {
-            DataDirectory = directory,
-            RecordIndexBytes = 1 << 20,
-            MaxRequestBytes = 4 << 20,
-        };
+    private static LoomOptions At(string directory) => new() { DataDirectory = directory, MaxRequestBytes = 4 << 20 };
 
     private static ValueTask<LoomStore> OpenAsync(string directory) => LoomStore.OpenAsync(At(directory));
 

@@ -229,12 +229,7 @@ internal sealed class LoomRestoreTests
     }
 
     private LoomOptions One(string name) =>
-        new()
-        {
-            DataDirectory = Path.Combine(root, name),
-            RecordIndexBytes = 1 << 20,
-            RecordMemoryBytes = 16 << 20,
-        };
+        new() { DataDirectory = Path.Combine(root, name), RecordMemoryBytes = 16 << 20 };
 
     private static ValueTask<LoomStore> OpenAsync(LoomOptions options) => LoomStore.OpenAsync(options);
 

@@ -90,9 +90,7 @@ internal sealed class ImmediateNode : IRaftNode
             [new Member(Self, 1, "default", "default", MemberRole.Voter, [], ["http://127.0.0.1:2379"])],
             []
         )
-        {
-            FeatureLevel = FeatureLevel.Newest,
-        };
+        { };
 
     /// <inheritdoc/>
     public RaftNodeStatus Status

@@ -50,9 +50,6 @@ internal sealed class MemberProcess : WatchedProcess
     /// <summary>More flags. A flag that the cluster also sets replaces the cluster's.</summary>
     public IReadOnlyList<string> Options { get; set; } = [];
 
-    /// <summary>The build that it runs.</summary>
-    public string Program { get; set; } = NodeProgram.Today;
-
     /// <summary>More environment variables.</summary>
     public IReadOnlyDictionary<string, string>? Environment { get; set; }
 

@@ -9,6 +9,6 @@ internal static class Tier
     /// <summary>A test of behaviour that takes seconds. <c>.ci/run</c> has it, a plain <c>dotnet test</c> does not.</summary>
     public const string Slow = "Slow";
 
-    /// <summary>A further seed, an old build, a package, or a check of etcd itself. Only <c>.ci/run full</c> has it.</summary>
+    /// <summary>A further seed, a package, or a check of etcd itself. Only <c>.ci/run full</c> has it.</summary>
     public const string Full = "Full";
 }

@@ -17,19 +17,6 @@ fi
 export PATH="$app:$PATH"
 seconds="${LAB_SECONDS:-45}"
 
-# The last version before the public API was reshaped, built once from the history of this repository. UpgradeTests has older ones.
-before=9e56058
-build_before() {
-    local sources status
-    [ -x "bin/$before/loom" ] && return
-    sources="$(mktemp -d)"
-    git -C ../.. archive "$before" | tar -x -C "$sources" &&
-        dotnet publish "$sources/src/Loom.Server" -c Release -r linux-x64 -o "bin/$before" -v q --nologo -p:RunAnalyzers=false
-    status=$?
-    rm -rf "$sources"
-    return $status
-}
-
 # Which faults came how often.
 injected() {
     python3 -c 'import json, sys; print(", ".join(f"{name} {count}" for name, count in sorted(json.load(open(sys.argv[1])).get("injected", {}).items())) or "no faults")' "$1"
@@ -58,12 +45,9 @@ cuts() {
     tail -60 "results/cuts-$1.log"
 }
 
-# Members of the version before are replaced by today's, one by one.
+# Members are restarted one by one, and then speak an invented next level.
 upgrade() {
-    if ! git cat-file -e "$before^{commit}" 2>/dev/null; then echo "lab SKIP upgrade-$1: the history of this checkout does not have $before"
-    elif ! build_before; then echo "lab FAIL upgrade-$1: $before cannot be built"
-    else run "upgrade-$1" 0 --seconds "${LAB_SECONDS:-25}" --hold 1 --interval 1 --faults upgrade,upgrade,kill --before "$PWD/bin/$before/loom" --model rev --seed "$1"
-    fi
+    run "upgrade-$1" 0 --seconds "${LAB_SECONDS:-25}" --hold 1 --interval 1 --faults upgrade,upgrade,kill --model rev --seed "$1"
 }
 
 # Read leases over a WAN, on six members. All kinds of fault take six minutes: LAB_LEASES=long.

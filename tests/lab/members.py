@@ -1,5 +1,5 @@
 """Changes of the members while the cluster runs: a host joins with an empty disk, a member leaves for good, members come
-back under other addresses, or with another build.
+back under other addresses, or upgraded.
 
 A change is asked for at members that may be cut off or dead, so it is asked for again until one answers. The list of
 members is changed in place: who is in it must be healthy at the end, and hold what the others hold."""
@@ -9,10 +9,9 @@ LEAST = 3
 
 
 class Members:
-    def __init__(self, lab, run, names, port, before=""):
-        self.lab, self.run, self.names, self.port, self.before = lab, run, names, port, before
+    def __init__(self, lab, run, names, port):
+        self.lab, self.run, self.names, self.port = lab, run, names, port
         self.moved, self.returned = 0, False
-        if before: lab.programs = dict.fromkeys(names, before)
 
     def endpoint(self, host):
         return f"{self.lab.s['hosts'][host]['mip']}:{self.port}"
@@ -76,11 +75,11 @@ class Members:
         return None
 
     def upgrade(self, rng):
-        """Stops a member that runs the earlier build, for today's; once before the last one, one goes back. Returns {host: build}."""
-        old = [h for h in self.names if h in self.lab.programs]; new = [h for h in self.names if h not in old]
+        """Stops a member, so that it comes back with the next level; once before the last one, one goes back. Returns {host: level}."""
+        old = [h for h in self.names if h not in self.lab.upgraded]; new = [h for h in self.names if h not in old]
         if not old: raise RuntimeError("all members are upgraded")
         back = len(old) == 1 and not self.returned and rng.random() < 0.5
         host = rng.choice(new if back else old); self.lab.stop(host)
-        if back: self.lab.programs[host] = self.before; self.returned = True
-        else: del self.lab.programs[host]
-        return {host: "earlier" if back else "today's"}
+        if back: self.lab.upgraded.remove(host); self.returned = True
+        else: self.lab.upgraded.add(host)
+        return {host: "first" if back else "next"}

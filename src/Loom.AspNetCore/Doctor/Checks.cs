@@ -65,8 +65,8 @@ internal static class Checks
     public static readonly Check NotExamined = Add(
         "not-examined",
         "A member runs, and gave no facts",
-        "Other members hear it, but it did not respond to the doctor. It is very busy, far away, of an older version, or cut off from the asked member.",
-        "Run the doctor again with a longer --wait, or add the member's own address to --endpoints. Upgrade a member of an older version."
+        "Other members hear it, but it did not respond to the doctor. It is very busy, far away, or cut off from the asked member.",
+        "Run the doctor again with a longer --wait, or add the member's own address to --endpoints."
     );
 
     public static readonly Check MemberFailed = Add(

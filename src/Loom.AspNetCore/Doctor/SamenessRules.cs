@@ -25,7 +25,7 @@ internal static class SamenessRules
 
     private static IEnumerable<Finding> Versions(ClusterView cluster)
     {
-        // A member that is too old to be examined shows its age only by its protocol.
+        // A member that could not be examined shows its version only by its protocol.
         string? differing = Differing(cluster.Examined.Select(one => (one.Name, (string?)one.Facts.Version)))
             ?? Differing(
                 cluster.Members.Select(member =>
@@ -44,9 +44,8 @@ internal static class SamenessRules
     {
         foreach ((string option, string flag) in Shared)
         {
-            string key = option == nameof(LoomOptions.AutopilotFailoverDelay) ? OwnSettings.FailoverDelayKey : option;
             if (
-                Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(key)))) is
+                Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(option)))) is
                 { } values
             )
             {

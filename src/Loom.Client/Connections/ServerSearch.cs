@@ -123,11 +123,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         }
         catch (RpcException failure) when (failure.StatusCode == StatusCode.Unimplemented)
         {
-            Fail(
-                url,
-                "does not serve Loom.Client. Upgrade it, if it is an older Loom. With etcd, use a client of etcd.",
-                LoomErrorCode.OlderMember
-            );
+            Fail(url, "does not serve Loom.Client. With etcd, use a client of etcd.", LoomErrorCode.OlderMember);
         }
         catch (Exception exception) when (exception is RpcException or TlsFileException or NotSupportedException)
         {

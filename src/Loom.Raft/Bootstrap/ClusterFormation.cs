@@ -56,7 +56,10 @@ internal sealed class ClusterFormation : IPeerGate
         this.localState = localState;
         this.changed = changed;
         memory = localState.Memory;
-        agreement = new InitialAgreement(identity, initial, localState.Proposal, localState.FormsWithStandbys);
+        agreement = new InitialAgreement(identity, initial, localState.Proposal, localState.FormsWithStandbys)
+        {
+            Settings = localState.FirstSettings,
+        };
         rejoin = new Rejoin(identity, localState.Self, localState.Seeking);
         cluster = new ClusterView(identity, initial, agreement);
         if (identity.IsFormed)
@@ -378,18 +381,6 @@ internal sealed class ClusterFormation : IPeerGate
         lock (gate)
         {
             return heard.Improve(localState.ClientUrls);
-        }
-    }
-
-    /// <inheritdoc cref="HeardPeers.Older"/>
-    public IReadOnlyList<OlderMember> OlderMembers
-    {
-        get
-        {
-            lock (gate)
-            {
-                return heard.Older;
-            }
         }
     }
 

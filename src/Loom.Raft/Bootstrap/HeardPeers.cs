@@ -29,23 +29,6 @@ internal sealed class HeardPeers(
     public long Version => Interlocked.Read(ref version);
 
     /// <summary>
-    /// Connected members that do not know changes of the members, each with a sentence that says what to do. One
-    /// that is away holds nothing up.
-    /// </summary>
-    public IReadOnlyList<OlderMember> Older =>
-        [
-            .. cluster
-                .Known.Current.Members.Where(m => m.Id != cluster.Self.Id && isUp(m.Id))
-                .Select(m => Find(m.Id))
-                .OfType<PeerHello>()
-                .Where(hello => hello.Speaks.Newest < FeatureLevel.MemberChanges)
-                .Select(hello => new OlderMember(
-                    hello.From,
-                    $"{hello.Name} speaks version {hello.Speaks.Newest} of the protocol between members, and this needs {FeatureLevel.MemberChanges}; install the version of Loom on {hello.Name} that this member runs"
-                )),
-        ];
-
-    /// <summary>
     /// The newest level that all members speak; 0: not known. A member that is away may be on its way back to an older
     /// version, so all must be there. One that has never come is checked when it comes.
     /// </summary>

@@ -7,7 +7,7 @@ namespace Loom.Raft.Bootstrap;
 /// <summary>
 /// How the voters of an unformed cluster come to one initial configuration, in two steps (E1, N5).
 /// First each voter writes a proposal down, and announces it from then on. The proposal is made of the incarnations
-/// that all voters told it, or taken over from a voter that announces one.
+/// and the settings that all voters sent, or taken over from a voter that announces one.
 /// Then the voter forms, once every voter has announced the very proposal that it holds itself.
 /// A proposal is only ever replaced by one with a smaller cluster id. Standbys propose nothing; they take the
 /// configuration from a member that formed.
@@ -62,6 +62,9 @@ internal sealed class InitialAgreement
         Held = held;
         HeldId = held is null ? 0 : IdOf(held);
     }
+
+    /// <summary>What this member offers for the settings, if it makes a proposal.</summary>
+    public FirstSettings Settings { get; init; } = FirstSettings.None;
 
     /// <summary>The proposal that is on disk here: what this member announces, and what it holds others to.</summary>
     public Configuration? Held { get; private set; }
@@ -197,7 +200,7 @@ internal sealed class InitialAgreement
     /// </summary>
     private bool Adopt(PeerHello formed)
     {
-        Configuration theirs = list with { Members = formed.Initial };
+        Configuration theirs = InitialOf(formed);
         Member? self = theirs.Find(identity.Id);
         // Only the configuration that its cluster id is the hash of, and only if it knows this very directory (or, of a
         // standby, no other).
@@ -229,7 +232,7 @@ internal sealed class InitialAgreement
         {
             return null;
         }
-        Configuration proposal = list with { Members = hello.Initial };
+        Configuration proposal = InitialOf(hello);
         return
             proposal.Find(identity.Id)?.Incarnation == identity.Incarnation
             && proposal.Find(hello.From)?.Incarnation == hello.Incarnation
@@ -240,8 +243,14 @@ internal sealed class InitialAgreement
             : null;
     }
 
+    private Configuration InitialOf(PeerHello hello) =>
+        FirstSettings.With(list, hello.Settings) with
+        {
+            Members = hello.Initial,
+        };
+
     private Configuration Derive() =>
-        list with
+        FirstSettings.With(list, Settings.AgreedWith(others.Select(id => heard[id].Hello))) with
         {
             Members =
             [

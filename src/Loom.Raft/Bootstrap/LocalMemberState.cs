@@ -32,6 +32,9 @@ internal sealed record LocalMemberState(Member Self, IReadOnlyList<string> Clien
     /// </summary>
     public IReadOnlyList<InitialMember> Listed { get; init; } = [];
 
+    /// <summary>What its options give the settings of a cluster that forms.</summary>
+    public FirstSettings FirstSettings { get; init; } = FirstSettings.None;
+
     /// <summary>What this process has heard of the voters before its directory joined (<see cref="VoterAddresses"/>).</summary>
     public PeerHello? Guide { get; init; }
 

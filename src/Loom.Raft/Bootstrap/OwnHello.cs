@@ -56,6 +56,9 @@ internal sealed class OwnHello(
             ConfigurationHash = cluster.ListHash,
             PinnedForYou = cluster.Find(peer)?.Incarnation ?? 0,
             Initial = (cluster.IsFormed ? cluster.Initial : current).Members,
+            Settings = (cluster.IsFormed ? cluster.Initial : agreement.Held) is { } initial
+                ? FirstSettings.Of(initial)
+                : agreement.Settings.Offered,
             Origin = identity.Origin,
             Seeking = localState.Seeking,
             Starts = starts.Starts,

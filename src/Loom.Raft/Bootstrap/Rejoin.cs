@@ -187,7 +187,7 @@ internal sealed class Rejoin(MemberIdentity identity, Member self, bool seeking)
             // The goal may have changed since (E13). The cluster id tells which one was the first.
             foreach (PlacementGoal goal in (PlacementGoal[])[PlacementGoal.Majority, PlacementGoal.TwoDatacenters])
             {
-                Configuration first = new(goal, hello.Initial, []);
+                Configuration first = FirstSettings.With(new(goal, hello.Initial, []), hello.Settings);
                 if (InitialConfiguration.ClusterId(first, identity.Token, hello.Origin) == newest.ClusterId)
                 {
                     return first;

@@ -52,7 +52,7 @@ internal sealed class TokenExchange(ClusterView cluster, bool seeking)
         }
     }
 
-    /// <summary>The id is made of the default token, and the hash is not. No older version says such a hello.</summary>
+    /// <summary>The id is made of the default token, and the hash is not.</summary>
     private bool IsRequest(PeerHello theirs) =>
         theirs is { ClusterId: 0, Seeking: true }
         && !cluster.HasDefaultToken

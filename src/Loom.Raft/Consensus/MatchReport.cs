@@ -2,7 +2,7 @@ namespace Loom.Raft.Consensus;
 
 /// <summary>
 /// E9: a voter tells a counter how far its log is flushed and equal to that of this term's leader. The message is the
-/// AppendResponse that the leader gets. So a member of an older version can read it, and ignores it.
+/// AppendResponse that the leader gets.
 /// </summary>
 internal static class MatchReport
 {

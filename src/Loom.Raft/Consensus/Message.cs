@@ -97,9 +97,9 @@ internal sealed record Message
     /// <summary>
     /// ReadIndex and its response: the asking replica's counter; with its incarnation it names the request (R1).
     /// StateReport: upper half of the hash.
-    /// Append: the members that count its entries (<see cref="Counters"/>); 0 from older versions.
+    /// Append: the members that count its entries (<see cref="Counters"/>).
     /// Heartbeat: the members that the leader cannot count on (<see cref="MissingMembers"/>).
-    /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>); 0 from older versions.
+    /// HeartbeatResponse: the members that the sender hears (<see cref="RaftCore.Hears"/>).
     /// ReadLease, its response, Receipt: the time of the holder's clock at its request.
     /// </summary>
     public ulong Context { get; init; }

@@ -46,7 +46,7 @@ internal sealed record RaftCoreOptions
     /// <summary>A member of another datacenter is far if no round trip to it is shorter than this (E9).</summary>
     public long FarRoundTripNanoseconds { get; init; } = 2_000_000;
 
-    /// <summary>False: every read waits for a round, as under a leader of an older version (R1). For the simulator.</summary>
+    /// <summary>False: every read waits for a round (R1). For the simulator.</summary>
     public bool RequestsConfirmReads { get; init; } = true;
 
     /// <summary>

@@ -8,11 +8,11 @@ namespace Loom.Raft.DataDirectory;
 /// Who this data directory is (E1): the file DIRECTORY/cluster. Written once before the member first responds to a peer,
 /// and once more when its cluster is formed.
 /// <code>
-/// u32 magic "LMID" | u16 version = 2 | u16 length of all that follows the checksum | u32 CRC-32C of all but itself
+/// u32 magic "LMID" | u16 version = 3 | u16 length of all that follows the checksum | u32 CRC-32C of all but itself
 /// u64 member id | u64 incarnation | u64 cluster id (0: not formed) | u64 hash of the initial configuration (0: not
 /// formed) | str name | str token | u64 origin str = u16 length + UTF-8; all integers little-endian
 /// </code>
-/// Version 1 had no origin; it is read as origin 0.
+/// Its version is that of the whole directory: it is read first, and another one is refused before anything is written.
 /// </summary>
 /// <param name="Id">Never zero.</param>
 /// <param name="Incarnation">Random number drawn when the directory was made, pinned in the configuration.</param>
@@ -33,8 +33,7 @@ internal sealed record MemberIdentity(
 {
     public const string FileName = "cluster";
     private const uint Magic = 0x44494D4C; // "LMID"
-    private const ushort Version = 2;
-    private const ushort VersionWithoutOrigin = 1;
+    private const ushort Version = 3;
     private const int HeadBytes = 12;
 
     /// <summary>
@@ -105,7 +104,6 @@ internal sealed record MemberIdentity(
         {
             throw Damage(path, 0, "it is not an identity file");
         }
-        ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]);
         int length = BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..]);
 
         // The checksum comes first: a flipped bit in the version is damage, not a newer format.
@@ -113,23 +111,14 @@ internal sealed record MemberIdentity(
         {
             throw Damage(path, 8, "its checksum does not match");
         }
-        if (version is not (Version or VersionWithoutOrigin))
-        {
-            throw RaftException.CannotOpen(
-                $"{path} has format {version}; this version of Loom knows {VersionWithoutOrigin} and {Version}. Start the version of Loom that wrote it."
-            );
-        }
+        SmallFile.RequireVersion(path, bytes, Version);
 
         try
         {
             ReadOnlySpan<byte> at = bytes[44..];
             string name = ReadString(ref at),
                 token = ReadString(ref at);
-            ulong origin = version == VersionWithoutOrigin ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(at);
-            if (version != VersionWithoutOrigin)
-            {
-                at = at[8..];
-            }
+            ulong origin = BinaryPrimitives.ReadUInt64LittleEndian(at);
             MemberIdentity identity = new(
                 new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(bytes[12..])),
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[20..]),
@@ -139,7 +128,7 @@ internal sealed record MemberIdentity(
                 BinaryPrimitives.ReadUInt64LittleEndian(bytes[36..]),
                 origin
             );
-            return identity.Id.IsNone || !at.IsEmpty
+            return identity.Id.IsNone || at.Length != sizeof(ulong)
                 ? throw Damage(path, 12, "its fields contradict each other")
                 : identity;
         }

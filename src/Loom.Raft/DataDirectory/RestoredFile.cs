@@ -10,7 +10,7 @@ namespace Loom.Raft.DataDirectory;
 /// What a directory was restored from, and the cluster that it is to form: the file DIRECTORY/restored. Written first,
 /// as unfinished, and once more when everything else is there.
 /// <code>
-/// u32 magic "LMRS" | u16 version = 1 | u16 state (1: unfinished, 2: whole) | u32 CRC-32C of all but itself
+/// u32 magic "LMRS" | u16 version = 2 | u16 state (1: unfinished, 2: whole) | u32 CRC-32C of all but itself
 /// u64 member id | u64 incarnation | 32 bytes SHA-256 of the backup | i64 variant | i64 index | i64 term | i64 cluster
 /// time | bytes of ConfigurationCodec: the members as listed all integers little-endian
 /// </code>
@@ -33,7 +33,7 @@ internal sealed record RestoredFile(
     public const string FileName = "restored";
     public const int HashBytes = 32;
     private const uint Magic = 0x53524D4C; // "LMRS"
-    private const ushort Version = 1;
+    private const ushort Version = 2;
     private const ushort Unfinished = 1;
     private const ushort Whole = 2;
     private const int HeadBytes = 12;

@@ -30,7 +30,7 @@ internal static class SmallFile
         if (version != known)
         {
             throw RaftException.CannotOpen(
-                $"{path} has format {version}; this version of Loom knows {known}. Start the version of Loom that wrote it."
+                $"{path} has format {version} and this version of Loom reads only {known}, so nothing was changed: start the version that wrote it."
             );
         }
     }

@@ -107,28 +107,6 @@ internal sealed class MemberPeers
         return heard;
     }
 
-    /// <summary>The response to a change of the members that its addressee is too old to know; null: it knows it.</summary>
-    public ForwardChangeOutcome? RefusalOf(ForwardChange change)
-    {
-        int version = Formation.VersionWith(change.To);
-        if (version is 0 or >= FeatureLevel.MemberChanges)
-        {
-            return null;
-        }
-        string name = Configuration.Find(change.To)?.Name ?? $"{change.To}";
-        return new ForwardChangeOutcome(
-            change.To,
-            change.From,
-            change.Term,
-            change.Tag,
-            new MembershipOutcome(
-                0,
-                MembershipRefusal.OldMember,
-                $"the leader {name} speaks version {version} of the protocol between members, and a change of the members needs {FeatureLevel.MemberChanges}; install the version of Loom on {name} that this member runs"
-            )
-        );
-    }
-
     /// <summary>Adds what the connections know, and how far a snapshot is on its way in.</summary>
     public RaftNodeStatus Complete(RaftNodeStatus status, Configuration configuration, SnapshotProgress? snapshot) =>
         status with
@@ -171,6 +149,7 @@ internal sealed class MemberPeers
             Seeking = directory.Damage is not null || joinOnly,
             Listens = HasPort,
             FormsWithStandbys = options.FormsWithStandbys,
+            FirstSettings = new FirstSettings(options.FirstSettings, options.ElectionTimeout),
             Listed = context.Options.InitialCluster,
             Proposal = directory.Proposal,
         };

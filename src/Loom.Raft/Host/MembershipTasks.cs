@@ -16,7 +16,7 @@ namespace Loom.Raft.Host;
 /// <param name="context">What all parts of the host share.</param>
 /// <param name="running">The replica.</param>
 /// <param name="autopilot">Moves the votes of lost members.</param>
-/// <param name="rpc">Asks the other members for their options, and hears of those that stop.</param>
+/// <param name="rpc">Asks the other members for the level of their observers, and hears of those that stop.</param>
 internal sealed class MembershipTasks(
     HostContext context,
     RunningReplica running,
@@ -38,7 +38,6 @@ internal sealed class MembershipTasks(
     private readonly ILogger log = context.Log;
     private readonly List<PeerView> views = [];
     private readonly LeaderPlacementTask placement = new(context, running, autopilot.Members);
-    private readonly FirstSettings first = new(context.Options, rpc);
     private readonly ObserverLevel observers = new(rpc, context.Log);
     private readonly DepartureTask departures = new(rpc, context.Now);
     private ConfigurationAt adopted;
@@ -53,7 +52,7 @@ internal sealed class MembershipTasks(
     /// <summary>Every turn of the loop.</summary>
     public void Run(long at)
     {
-        if (at >= improveAt || first.TakeNews())
+        if (at >= improveAt)
         {
             Improve(at);
         }
@@ -173,22 +172,18 @@ internal sealed class MembershipTasks(
     private void Improve(long at)
     {
         improveAt = at + ImproveInterval;
-        bool isNewest = core.Configuration.FeatureLevel == FeatureLevel.Newest;
-        running.Replica.OlderMembers = isNewest ? [] : formation.OlderMembers;
         if (core.Role != RaftRole.Leader)
         {
             improvedVersion = -1;
             autopilot.Rest();
             _ = departures.Tick(null, autopilot.Members);
             placement.Rest();
-            first.Forget();
             running.Board.Autopilot = null;
             return;
         }
         core.Peers(views);
         ProposedChange? advised = autopilot.Tick(core, views, directory.Identity.Id, running.Log.LastIndex, at);
         running.Board.Autopilot = autopilot.Advice;
-        // Older members read the role of a lost one as "does not vote", which is all that they must know.
         if ((Depart() ?? Replace(at) ?? Promote(at) ?? advised) is { } change)
         {
             log.LogInformation(RaftEvents.MembershipProposed, "Proposing: {Change}", change.What);
@@ -197,19 +192,16 @@ internal sealed class MembershipTasks(
         }
         placement.Tick();
         long version = formation.Version;
-        if (version == improvedVersion && isNewest)
+        // What holds the level back (a member that is away, an observer) ends without a new version.
+        if (version == improvedVersion && core.Configuration.FeatureLevel == FeatureLevel.Newest)
         {
             return;
         }
         if (formation.Improved() is not { } better)
         {
             improvedVersion = version;
-            first.Forget();
         }
-        else if (
-            observers.Limit(better, adopted.Configuration, at) is { } allowed
-            && first.AddTo(allowed, adopted.Configuration, directory.Identity.Id) is { } next
-        )
+        else if (observers.Limit(better, adopted.Configuration, at) is { } next)
         {
             context.Inbox.Post(new ConfigurationRequested(adopted, next));
         }

@@ -25,14 +25,12 @@ internal sealed class ObserverLevel(MemberRpc rpc, ILogger log)
     /// <summary>A better configuration with the level that is allowed now; null: nothing is left of it.</summary>
     public Configuration? Limit(Configuration better, Configuration current, long now)
     {
-        // The first observers spoke this level.
-        int safe = Math.Max(current.FeatureLevel, FeatureLevel.Settings);
-        if (better.FeatureLevel <= safe || Allows(better.FeatureLevel, now))
+        if (better.FeatureLevel <= current.FeatureLevel || Allows(better.FeatureLevel, now))
         {
             return better;
         }
 
-        Configuration rest = better with { FeatureLevel = safe };
+        Configuration rest = better with { FeatureLevel = current.FeatureLevel };
         return ConfigurationCodec.AreEqual(rest, current) ? null : rest;
     }
 

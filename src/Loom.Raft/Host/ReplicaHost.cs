@@ -55,7 +55,6 @@ internal sealed class ReplicaHost : RaftHost, IPeerEvents
         }
         peerRpc = new PeerRpc(() => start.Peers.Transport);
         Rpc = new MemberRpc(handlers, () => (Board.Status.MemberId, Board.Configuration), peerRpc.CallAsync);
-        FirstSettings.Serve(Context.Options, Rpc);
         ObserverLevel.Serve(Rpc, () => Feed.Thread.Level);
     }
 

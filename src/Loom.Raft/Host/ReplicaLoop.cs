@@ -91,7 +91,7 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         running.Peers.Transport.Send(effects.Control);
         foreach (ForwardMessage message in effects.Forward)
         {
-            Send(message);
+            running.Peers.Transport.Send(message);
         }
         foreach (ApplyWork work in effects.Apply)
         {
@@ -141,19 +141,6 @@ internal sealed class ReplicaLoop(HostContext context, RunningReplica running, M
         CallCompletion.GiveAll(effects, running.History, at);
         slowHolders.Tick(at, running.Log.LastIndex);
         maintenance.Run(at);
-    }
-
-    /// <summary>An older leader would take a message that it does not know for damage: its response is given here.</summary>
-    private void Send(ForwardMessage message)
-    {
-        if (message is ForwardChange change && running.Peers.RefusalOf(change) is { } refusal)
-        {
-            context.Inbox.Post(new PeerForward(refusal));
-        }
-        else
-        {
-            running.Peers.Transport.Send(message);
-        }
     }
 
     private void Discard(ReplicaEffects effects)

@@ -159,11 +159,7 @@ internal sealed class SourceDialler(
 
         if (response.Verdict != HelloVerdict.Accepted || !isOwn || theirs.From.IsNone)
         {
-            throw new WireException(
-                response.Reason == ChannelHandshake.UnknownChannel(ChannelKind.Observer)
-                    ? "its version of Loom feeds no observers. Upgrade the members"
-                    : response.Reason
-            );
+            throw new WireException(response.Reason);
         }
     }
 }

@@ -125,7 +125,7 @@ internal static class LogDirectory
                 state.HardState,
                 Math.Min(state.CommitHint, state.LastIndex),
                 state.DecodeConfigurations(),
-                state.ClusterTime ?? 0
+                state.ClusterTime
             );
         }
         catch

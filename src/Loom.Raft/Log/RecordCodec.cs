@@ -40,7 +40,7 @@ internal enum RecordKind : byte
 /// (L2): a record is valid only at the end of its own chain. All integers are little-endian.
 /// <code>
 /// Batch          u64 vouched segment | u64 vouched offset | u32 bytes, padding included | u32 records that follow | u32 head checksum      (L3, L4)
-/// Restatement    i64 base index | i64 base term | i64 last index | i64 commit hint | i64 term | u64 vote | u32 configurations | i64 cluster time of the last index (not in format 1)
+/// Restatement    i64 base index | i64 base term | i64 last index | i64 commit hint | i64 term | u64 vote | u32 configurations | i64 cluster time of the last index
 /// Configuration  i64 index | bytes of ConfigurationCodec
 /// HardState      i64 term | u64 vote
 /// Entry          i64 index | i64 term | i64 cluster time | u8 kind | body
@@ -57,7 +57,6 @@ internal static class RecordCodec
     public const int BatchPayloadBytes = 28;
     public const int BatchRecordBytes = HeadBytes + BatchPayloadBytes;
     public const int RestatementPayloadBytes = 60;
-    public const int LeastRestatementPayloadBytes = 52;
     public const int EntryHeaderBytes = 25;
     public const int EntryOverheadBytes = HeadBytes + EntryHeaderBytes;
     public const int HardStateRecordBytes = HeadBytes + 16;

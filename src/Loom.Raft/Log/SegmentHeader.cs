@@ -12,8 +12,6 @@ namespace Loom.Raft.Log;
 /// 40 u64 end of the records in the segment before | 48 u32 checksum of the last record there | 52 u32 CRC-32C of bytes
 /// 0 to 51 | zeros to 4096
 /// </code>
-/// Format 1 knew neither Snapshot records nor the cluster time of a restatement; it is read, and every open goes on in
-/// a segment of this format.
 /// The link to the segment before (bytes 40 to 51) tells a later open where that one's records end, though its last
 /// batch may have been torn and cut.
 /// </summary>
@@ -28,7 +26,6 @@ internal readonly record struct SegmentHeader(
     public const int BlockBytes = 4096;
     private const uint Magic = 0x47534D4C; // "LMSG"
     private const ushort Format = 2;
-    private const ushort OldestFormat = 1;
     private const int CheckedBytes = 52;
 
     public static string FileName(long sequence) => $"{sequence:x16}.log";
@@ -66,7 +63,7 @@ internal readonly record struct SegmentHeader(
     }
 
     /// <summary>
-    /// False when the block is not an intact header. A newer format is refused by name (decision 0062), only once its
+    /// False when the block is not an intact header. Another format is refused by name (decision 0062), only once its
     /// checksum has proven that it is one.
     /// </summary>
     public static bool TryDecode(string path, ReadOnlySpan<byte> block, out SegmentHeader header, out uint checksum)
@@ -86,10 +83,10 @@ internal readonly record struct SegmentHeader(
             return false;
         }
         ushort format = BinaryPrimitives.ReadUInt16LittleEndian(block[4..]);
-        if (format is < OldestFormat or > Format)
+        if (format != Format)
         {
             throw RaftException.CannotOpen(
-                $"{path} has format {format}; this version of Loom knows {OldestFormat} to {Format}. Start the version of Loom that wrote it."
+                $"{path} has format {format}; this version of Loom knows {Format}. Start the version of Loom that wrote it."
             );
         }
 

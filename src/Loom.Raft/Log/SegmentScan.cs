@@ -135,7 +135,7 @@ internal sealed class SegmentScan
         kind switch
         {
             RecordKind.Batch => RecordCodec.BatchPayloadBytes,
-            RecordKind.Restatement => RecordCodec.LeastRestatementPayloadBytes,
+            RecordKind.Restatement => RecordCodec.RestatementPayloadBytes,
             RecordKind.Entry => RecordCodec.EntryHeaderBytes,
             RecordKind.Snapshot => RecordCodec.SnapshotHeaderBytes,
             RecordKind.Configuration or RecordKind.CommitHint => 8,

@@ -42,10 +42,9 @@ internal sealed class StreamState
     public long CommitHint { get; set; }
 
     /// <summary>
-    /// Cluster time at the last index (T5): of its entry, or of the snapshot that the log begins with. Null in a
-    /// restatement of format 1, which does not say it.
+    /// Cluster time at the last index (T5): of its entry, or of the snapshot that the log begins with.
     /// </summary>
-    public long? ClusterTime { get; private set; }
+    public long ClusterTime { get; private set; }
 
     /// <summary>
     /// Ascending, from the one in force at the base to the newest: truncation may bring back any of them.
@@ -135,7 +134,7 @@ internal sealed class StreamState
             && LastIndex == other.LastIndex
             && HardState == other.HardState
             && CommitHint == other.CommitHint
-            && (ClusterTime ?? other.ClusterTime ?? 0) == (other.ClusterTime ?? 0)
+            && ClusterTime == other.ClusterTime
             && configurations.Count == other.configurations.Count
             && configurations
                 .Zip(other.configurations)
@@ -175,7 +174,7 @@ internal sealed class StreamState
         BinaryPrimitives.WriteInt64LittleEndian(payload[32..], state.Term);
         BinaryPrimitives.WriteUInt64LittleEndian(payload[40..], state.Vote.Value);
         BinaryPrimitives.WriteInt32LittleEndian(payload[48..], Restated.Count());
-        long time = ClusterTime ?? 0;
+        long time = ClusterTime;
 #if LOOM_MUTATIONS
         if (Mutations.On("L6-forget-cluster-time"))
         {
@@ -202,10 +201,7 @@ internal sealed class StreamState
                 BinaryPrimitives.ReadInt64LittleEndian(payload[32..]),
                 new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(payload[40..]))
             ),
-            ClusterTime =
-                payload.Length < RecordCodec.RestatementPayloadBytes
-                    ? null
-                    : BinaryPrimitives.ReadInt64LittleEndian(payload[52..]),
+            ClusterTime = BinaryPrimitives.ReadInt64LittleEndian(payload[52..]),
         };
     }
 

@@ -56,8 +56,7 @@ public sealed record Configuration(
     /// The joint step from one goal to the other (E13): both halves have the same voters. <see cref="Goal"/> is the new
     /// goal, and a commit must meet both.
     /// </summary>
-    internal bool IsChangingGoal =>
-        IsJoint && FeatureLevel >= Model.FeatureLevel.Settings && OutgoingVoters.SequenceEqual(Voters);
+    internal bool IsChangingGoal => IsJoint && OutgoingVoters.SequenceEqual(Voters);
 
     /// <summary>Ids of the (incoming) voters, sorted.</summary>
     public IEnumerable<MemberId> Voters => Members.Where(m => m.Role == MemberRole.Voter).Select(m => m.Id);

@@ -8,38 +8,26 @@ namespace Loom.Raft.Model;
 /// Canonical bytes of a <see cref="Configuration"/>: body of a Configuration entry, restated by log segments (L6),
 /// hashed at formation (N5).
 /// <code>
-/// u8 version = 1 | u8 goal | u16 members        or, above the first feature level:
-/// u8 version = 2 | u8 feature level | u8 goal | u16 members
+/// u8 version = 3 | u8 feature level | u8 goal | u16 members
 /// per member, ascending id: u64 id | u64 incarnation | str name | str datacenter | u8 role | u8 n, n × str peer url |
 /// u8 n, n × str client url u16 outgoing voters | u64 id each, ascending
-/// role + 128 = a stand-in, from that feature level on
-/// then, from the feature level of settings on: u64 duration of read leases, ms
-/// then, if there are other settings: u8 n, n × (str name | str value), ascending names
+/// role + 128 = a stand-in
+/// u64 duration of read leases, ms | u8 n, n × (str name | str value) of the other settings, ascending names
 /// str = u16 length + UTF-8; all integers little-endian
 /// </code>
 /// Equal configurations have equal bytes, so a member list that is not strictly ascending is refused on both sides.
 /// </summary>
 internal static class ConfigurationCodec
 {
-    private const byte Version = 1;
-    private const byte VersionWithLevel = 2;
+    private const byte Version = 3;
     private const int StandInBit = 0x80;
 
     public static byte[] Encode(Configuration configuration)
     {
         using MemoryStream bytes = new(256);
         using BinaryWriter writer = new(bytes);
-        // Members that know only the first level read the first version, and the hash of an initial configuration stays.
-        if (configuration.FeatureLevel == FeatureLevel.First)
-        {
-            writer.Write(Version);
-        }
-        else
-        {
-            writer.Write(VersionWithLevel);
-            writer.Write(checked((byte)configuration.FeatureLevel));
-        }
-
+        writer.Write(Version);
+        writer.Write(checked((byte)configuration.FeatureLevel));
         writer.Write((byte)configuration.Goal);
         writer.Write(checked((ushort)configuration.Members.Count));
         MemberId previous = MemberId.None;
@@ -63,16 +51,8 @@ internal static class ConfigurationCodec
             writer.Write(id.Value);
         }
 
-        if (configuration.FeatureLevel >= FeatureLevel.Settings)
-        {
-            writer.Write(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
-            WriteSettings(writer, configuration.Settings);
-        }
-        else if (configuration.ReadLeaseDuration != TimeSpan.Zero || !configuration.Settings.IsEmpty)
-        {
-            throw new InvalidDataException($"feature level {configuration.FeatureLevel} has no settings");
-        }
-
+        writer.Write(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
+        WriteSettings(writer, configuration.Settings);
         return bytes.ToArray();
     }
 
@@ -82,14 +62,14 @@ internal static class ConfigurationCodec
     {
         Reader reader = new(bytes);
         byte version = reader.Byte();
-        if (version is not (Version or VersionWithLevel))
+        if (version != Version)
         {
             throw new InvalidDataException(
-                $"configuration format {version} is not known to this version of Loom (it knows {Version} and {VersionWithLevel}): install a newer version"
+                $"configuration format {version} is not known to this version of Loom (it knows {Version}): start the version that wrote it"
             );
         }
 
-        int level = version == Version ? FeatureLevel.First : reader.Byte();
+        int level = reader.Byte();
         if (level > FeatureLevel.Newest)
         {
             throw new InvalidDataException(
@@ -128,14 +108,13 @@ internal static class ConfigurationCodec
             RequireAscending(ref previous, outgoing[i]);
         }
 
-        ulong leaseMilliseconds = level >= FeatureLevel.Settings ? reader.UInt64() : 0;
+        ulong leaseMilliseconds = reader.UInt64();
         if (leaseMilliseconds > int.MaxValue)
         {
             throw new InvalidDataException($"a configuration has read leases of {leaseMilliseconds} ms");
         }
 
-        ImmutableSortedDictionary<string, string> settings =
-            level >= FeatureLevel.Settings && !reader.IsAtEnd ? ReadSettings(ref reader) : ClusterSettings.None;
+        ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
         reader.RequireEnd();
         return new Configuration(goal, members, outgoing)
         {
@@ -153,11 +132,6 @@ internal static class ConfigurationCodec
 
     private static void WriteSettings(BinaryWriter writer, ImmutableSortedDictionary<string, string> settings)
     {
-        if (settings.IsEmpty)
-        {
-            return;
-        }
-
         writer.Write(checked((byte)settings.Count));
         foreach ((string name, string value) in settings)
         {
@@ -169,7 +143,7 @@ internal static class ConfigurationCodec
     private static ImmutableSortedDictionary<string, string> ReadSettings(ref Reader reader)
     {
         int count = reader.Byte();
-        if (count is 0 or > ClusterSettings.MaxCount)
+        if (count > ClusterSettings.MaxCount)
         {
             throw new InvalidDataException($"a configuration has a list of {count} settings");
         }
@@ -222,8 +196,6 @@ internal static class ConfigurationCodec
     private ref struct Reader(ReadOnlySpan<byte> bytes)
     {
         private ReadOnlySpan<byte> rest = bytes;
-
-        public readonly bool IsAtEnd => rest.IsEmpty;
 
         public byte Byte() => Take(1)[0];
 

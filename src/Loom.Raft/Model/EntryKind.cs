@@ -19,9 +19,4 @@ public enum EntryKind : byte
     Command = 4,
 
     // 5 is kept for proposals without a session (P4). No version writes it yet; one that meets it must refuse.
-
-    /// <summary>
-    /// Reserved. The feature level stands in the configuration. No version writes this; one that meets it must refuse.
-    /// </summary>
-    FeatureLevel = 15,
 }

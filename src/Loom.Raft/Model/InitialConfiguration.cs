@@ -89,7 +89,7 @@ internal static class InitialConfiguration
                 Members = [.. members.Select(m => m with { Role = MemberRole.Standby })],
             }
             : initial;
-        return ConfigurationLimits.Exceeded(null, counted) is { } excess
+        return ConfigurationLimits.Exceeded(counted) is { } excess
             ? throw Cannot($"InitialCluster is too large: {excess}.")
             : initial;
     }
@@ -163,15 +163,17 @@ internal static class InitialConfiguration
     public static ulong ListHash(Configuration configuration) =>
         XxHash64.HashToUInt64(ConfigurationCodec.Encode(ListOf(configuration)));
 
-    /// <summary>The list that a configuration was made of: pins no incarnation.</summary>
+    /// <summary>The list that a configuration was made of: pins no incarnation, and has no settings.</summary>
     public static Configuration ListOf(Configuration configuration) =>
         configuration with
         {
             Members = [.. configuration.Members.Select(m => m with { Incarnation = 0, ClientUrls = [] })],
+            ReadLeaseDuration = TimeSpan.Zero,
+            Settings = ClusterSettings.None,
         };
 
     /// <summary>
-    /// The cluster id: hash of the initial configuration, incarnations included, the token, and the backup that the
+    /// The cluster id: hash of the initial configuration with its incarnations and settings, the token, and the backup that the
     /// cluster begins from; 0: it begins from nothing.
     /// </summary>
     public static ulong ClusterId(Configuration initial, string token, ulong origin)

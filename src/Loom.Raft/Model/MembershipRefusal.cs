@@ -33,9 +33,6 @@ public enum MembershipRefusal : byte
     /// <summary>The cluster has as many members or voters as it may have.</summary>
     TooManyMembers = 9,
 
-    /// <summary>A member runs an older version of Loom, which does not know such a change.</summary>
-    OldMember = 10,
-
     /// <summary>One datacenter could acknowledge writes alone, and its loss would take them. Now none can.</summary>
     QuorumInOneDatacenter = 11,
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Loom.Raft.Options;
 
 /// <summary>Durations as Go writes them: "100ms", "1m30s", "2h". Days ("30d") are read too, but never
-/// written: older members and Go do not know them.</summary>
+/// written: Go does not know them.</summary>
 internal static class GoDuration
 {
     private static readonly string[] Units = ["h", "m", "s", "ms"];

@@ -37,9 +37,6 @@ internal sealed class MembershipRequests(
     private ulong lastTag = FirstTag(options);
     private long tickAt;
 
-    /// <summary>Connected members that are too old for such changes: if one of them led, it would not know how to end them.</summary>
-    public IReadOnlyList<OlderMember> OlderMembers { get; set; } = [];
-
     /// <summary>When to look again; long.MaxValue: nothing is under way.</summary>
     public long NextDeadline => callers.Count == 0 && forwarded.AreNone ? long.MaxValue : tickAt;
 
@@ -89,13 +86,6 @@ internal sealed class MembershipRequests(
         if (message.Outcome.Error == RaftErrorCode.NotLeader)
         {
             pending.AskAgainAt = Math.Min(pending.AskAgainAt, now + options.HeartbeatInterval);
-            return;
-        }
-
-        // An earlier leader may have begun the change, and an older one ends it without a word (0030). Then the caller
-        // hears from a later leader, or that the outcome is unknown.
-        if (pending.WasAskedBefore && OlderMembers.Any(old => old.Id == message.From))
-        {
             return;
         }
 
@@ -185,15 +175,6 @@ internal sealed class MembershipRequests(
         if (planned.Wanted is null)
         {
             return new MembershipOutcome(0, planned.Refusal, planned.Reason);
-        }
-
-        if (
-            planned.Wanted.FeatureLevel < FeatureLevel.MemberChanges
-            && planned.Wanted.Members.Any(m => m.Role == MemberRole.Joining)
-            && OlderMembers.FirstOrDefault(old => planned.Wanted.Find(old.Id) is not null) is { } older
-        )
-        {
-            return new MembershipOutcome(0, MembershipRefusal.OldMember, older.Advice);
         }
 
         if (ConfigurationCodec.AreEqual(planned.Wanted, newest.Configuration))
@@ -317,18 +298,7 @@ internal sealed class MembershipRequests(
         public MembershipOutcome? Outcome { get; set; }
 
         /// <summary>The term whose leader was asked last. Responses of others do not count any more.</summary>
-        public long AskedIn
-        {
-            get;
-            set
-            {
-                WasAskedBefore |= field >= 0 && field != value;
-                field = value;
-            }
-        } = -1;
-
-        /// <summary>The leader of an earlier term was asked, too.</summary>
-        public bool WasAskedBefore { get; private set; }
+        public long AskedIn { get; set; } = -1;
 
         /// <summary>Where this member leads: since when it has known of the change in this term.</summary>
         public long AskedAt { get; set; }

@@ -104,12 +104,6 @@ internal sealed class ReplicaCore
     /// <summary>Where readers on any thread find this member's read lease.</summary>
     public LeaseReads Lease { get; }
 
-    /// <inheritdoc cref="MembershipRequests.OlderMembers"/>
-    public IReadOnlyList<OlderMember> OlderMembers
-    {
-        set => changes.OlderMembers = value;
-    }
-
     /// <summary>Everything up to here is applied here.</summary>
     public long Applied => applyQueue.Applied;
 

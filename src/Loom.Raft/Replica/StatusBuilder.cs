@@ -85,8 +85,7 @@ internal sealed class StatusBuilder(
     private bool IsVoter(MemberId id) => core.Configuration.Find(id)?.Role == MemberRole.Voter;
 
     /// <summary>
-    /// A member says whom it hears by position in the configuration, so it must have that. One of an older version does
-    /// not say it.
+    /// A member reports its connections by position in the configuration, so it must have that configuration.
     /// </summary>
     private CutLink[] CutLinks()
     {

@@ -55,7 +55,6 @@ internal sealed class RpcConnection(MemberId peer, BulkDialler dialler) : IDispo
         e switch
         {
             SocketException => $"cannot be reached: {e.Message}",
-            WireException { IsUnknownChannel: true } => "runs an older version of Loom, which serves no RPCs",
             _ => $"did not answer: {e.Message}",
         };
 }

@@ -12,7 +12,7 @@ namespace Loom.Raft.Topology;
 /// <param name="members">What the leader sees of the members.</param>
 internal sealed class DeadStandbys(MemberHealth members)
 {
-    /// <summary>Among the settings of a configuration: "id=seconds" with commas. Older members keep it, and ignore it.</summary>
+    /// <summary>Among the settings of a configuration: "id=seconds" with commas.</summary>
     public const string Record = "dead-standbys";
 
     private const long Second = 1_000_000_000;
@@ -56,7 +56,7 @@ internal sealed class DeadStandbys(MemberHealth members)
     /// <param name="clusterTime">It goes on from leader to leader, ns.</param>
     public AutopilotAdvice? Next(Configuration current, long delay, long failoverDelay, long clusterTime)
     {
-        // Each leader sees the silence itself for so long, whatever the record says: an older leader clears no record.
+        // Each leader sees the silence itself for so long, whatever the record says: a leader may fail before it clears a record.
         long proof = Math.Max(Math.Min(delay / 4, LongestProof), 2 * failoverDelay);
         NoteWhatOthersHear(current);
         SortedDictionary<MemberId, long> since = DeadSince(current, proof, clusterTime);
@@ -150,15 +150,17 @@ internal sealed class DeadStandbys(MemberHealth members)
             WitnessesOf(current, standby).Select(witness => members.WellFor(witness.Id)).DefaultIfEmpty().Max()
         );
 
-    /// <summary>Before feature level 8 a configuration has no settings. Then each leader counts anew.</summary>
     private static Configuration WithRecord(Configuration current, SortedDictionary<MemberId, long> since)
     {
         IEnumerable<string> entries = since
             .OrderBy(one => Seconds(one.Value))
             .Take(MostRecorded)
             .Select(one => string.Create(CultureInfo.InvariantCulture, $"{one.Key.Value:x}={Seconds(one.Value)}"));
-        return current.FeatureLevel < FeatureLevel.Settings ? current
-            : since.Count == 0 ? current with { Settings = current.Settings.Remove(Record) }
+        return since.Count == 0
+            ? current with
+            {
+                Settings = current.Settings.Remove(Record),
+            }
             : current.WithSetting(Record, string.Join(',', entries)) ?? current;
 
         static long Seconds(long nanoseconds) => (nanoseconds + Second - 1) / Second;

@@ -135,7 +135,7 @@ internal sealed class MembershipPlan(Configuration current, Func<MemberId, bool>
         }
 
         Configuration wanted = StandIns.Settle(current, current with { Members = [.. members.Values] });
-        if (ConfigurationLimits.Exceeded(current, JointConsensus.Through(current, wanted)) is { } excess)
+        if (ConfigurationLimits.Exceeded(JointConsensus.Through(current, wanted)) is { } excess)
         {
             return PlannedChange.Refused(MembershipRefusal.TooManyMembers, excess);
         }

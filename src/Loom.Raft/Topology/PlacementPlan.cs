@@ -123,6 +123,6 @@ internal sealed class PlacementPlan
             }
         }
 
-        return new Configuration(goal, members, []) { FeatureLevel = FeatureLevel.Newest };
+        return new Configuration(goal, members, []);
     }
 }

@@ -68,10 +68,7 @@ internal static class Replacement
             {
                 // Two newcomers may have come for the last free place (E11).
                 ProposedChange takeIn = TakeIn(current, newcomer, predecessor);
-                if (
-                    IsSilent(predecessor.Id, silence)
-                    && ConfigurationLimits.Exceeded(current, takeIn.Configuration) is null
-                )
+                if (IsSilent(predecessor.Id, silence) && ConfigurationLimits.Exceeded(takeIn.Configuration) is null)
                 {
                     return takeIn;
                 }

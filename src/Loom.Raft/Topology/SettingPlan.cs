@@ -9,14 +9,6 @@ internal static class SettingPlan
     /// <summary>The configuration that has this value, or the refusal.</summary>
     public static PlannedChange Apply(Configuration current, string name, string value)
     {
-        if (current.FeatureLevel < FeatureLevel.Settings)
-        {
-            return PlannedChange.Refused(
-                MembershipRefusal.OldMember,
-                $"the cluster uses version {current.FeatureLevel} of the protocol between members, and settings need {FeatureLevel.Settings}; start or upgrade the members that loom status names"
-            );
-        }
-
         if (current.WithSetting(name, value) is not { } wanted)
         {
             return PlannedChange.Refused(

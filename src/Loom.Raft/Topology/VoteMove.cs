@@ -39,7 +39,7 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
                 ? member with
                 {
                     Role = MemberRole.Voter,
-                    IsStandIn = member.Role == MemberRole.Standby && KnowsStandIns(current),
+                    IsStandIn = member.Role == MemberRole.Standby,
                 }
             : demoted.Contains(member)
                 ? member with
@@ -90,11 +90,9 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
     /// majority, and the lost one counts again from the moment of its return.
     /// </summary>
     private static IEnumerable<VoteMove> Loans(Configuration current, Member[] candidates) =>
-        KnowsStandIns(current)
-            ? Pairs(candidates)
-                .Select(pair => Of(current, [], pair))
-                .Where(loan => ConfigurationLimits.Exceeded(current, loan.Wanted) is null)
-            : [];
+        Pairs(candidates)
+            .Select(pair => Of(current, [], pair))
+            .Where(loan => ConfigurationLimits.Exceeded(loan.Wanted) is null);
 
     /// <summary>
     /// Standbys of one datacenter and role are equal, and so are datacenters without a voter. So the number of moves
@@ -120,7 +118,4 @@ internal sealed record VoteMove(Configuration Current, Member[] Demoted, Member[
 
     private static bool SurvivesDatacenter(Configuration configuration) =>
         new LossSearch(configuration).FatalDatacenters([]).Length > 1;
-
-    /// <summary>Older members cannot read the mark, and without it no leader could take additional votes back.</summary>
-    private static bool KnowsStandIns(Configuration current) => current.FeatureLevel >= FeatureLevel.StandIns;
 }

@@ -137,7 +137,7 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
             .OrderByDescending(m => m.Name, StringComparer.Ordinal)
             .Select(voter => VoteMove.Of(current, [voter], [back]))
             .Concat(standIns.Length == 0 && givers.Length % 2 == 0 ? [VoteMove.Of(current, [], [back])] : [])
-            .Where(move => ConfigurationLimits.Exceeded(current, move.Wanted) is null)
+            .Where(move => ConfigurationLimits.Exceeded(move.Wanted) is null)
             .MaxBy(move =>
                 (
                     move.IsHarmless,

@@ -26,19 +26,12 @@ internal sealed class BulkDialler(TransportContext context, Func<MemberId, Peer?
             long deadline = context.Now() + settings.HandshakeLimit;
             wire = PeerTls.Dial(socket, at, context.Tls, deadline, context.Now);
             HelloResponse response = ChannelHandshake.Ask(wire, context.Gate.Hello(id, channel), deadline, context.Now);
-            // An older member has no channel for RPCs. That says nothing about its place in the cluster.
-            bool isUnknown =
-                response.Reason == ChannelHandshake.UnknownChannel(channel)
-                && response.Verdict == HelloVerdict.Unavailable;
-            HelloResponse outcome = isUnknown ? response : context.Gate.OnResponse(id, response);
+            HelloResponse outcome = context.Gate.OnResponse(id, response);
             if (outcome.Verdict != HelloVerdict.Accepted)
             {
                 throw new WireException(
                     outcome.Verdict == HelloVerdict.Forming ? "it is not formed yet" : outcome.Reason
-                )
-                {
-                    IsUnknownChannel = isUnknown,
-                };
+                );
             }
             wire.EndHandshake(settings.BulkSilenceLimit, settings.SilenceLimit);
             return new BulkConnection(wire, id, settings.BulkSilenceLimit);

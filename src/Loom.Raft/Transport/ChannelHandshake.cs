@@ -11,9 +11,6 @@ internal static class ChannelHandshake
 {
     public static ReadOnlySpan<byte> Magic => "LOOMPEER"u8;
 
-    /// <summary>Why a channel is refused. Older members send and compare these exact words.</summary>
-    public static string UnknownChannel(ChannelKind channel) => $"lane {(byte)channel} is not known here";
-
     /// <summary>Dialling side.</summary>
     public static HelloResponse Ask(ChannelWire wire, PeerHello hello, long deadline, Func<long> now)
     {
@@ -104,11 +101,11 @@ internal static class ChannelHandshake
         {
             throw new WireException($"{kind} where {expected} belongs");
         }
-        ProtocolRange speaks = ProtocolRange.Of(frame[10], frame[11]);
+        ProtocolRange speaks = new(frame[10], frame[11]);
         return ProtocolRange.Own.With(speaks) > 0
             ? (body.ToArray(), speaks)
             : throw new WireException(
-                $"it speaks {speaks} of the protocol between members, and this member {ProtocolRange.Own}: upgrade the older one to a version of Loom between the two first"
+                $"it speaks {speaks} of the protocol between members, and this member {ProtocolRange.Own}: run versions of Loom that have one in common"
             );
     }
 

@@ -10,10 +10,10 @@ internal enum ChannelKind : byte
     Forward = 2,
     Bulk = 3,
 
-    /// <summary>Dialled only while there are requests, and used like a bulk channel. Older members refuse it.</summary>
+    /// <summary>Dialled only while there are requests, and used like a bulk channel.</summary>
     Rpc = 4,
 
-    /// <summary>Dialled by an observer, and used in both directions. Older members refuse it.</summary>
+    /// <summary>Dialled by an observer, and used in both directions.</summary>
     Observer = 5,
 }
 
@@ -61,11 +61,7 @@ internal enum FrameKind : byte
 }
 
 /// <summary>A peer sent bytes that no correct peer sends: the connection is closed, nothing else happens.</summary>
-internal sealed class WireException(string message) : IOException(message)
-{
-    /// <summary>The peer is older, and refused a kind of channel that it does not know.</summary>
-    public bool IsUnknownChannel { get; init; }
-}
+internal sealed class WireException(string message) : IOException(message);
 
 /// <summary>
 /// The unit of all channels. Everything is little-endian:

@@ -6,7 +6,7 @@ namespace Loom.Raft.Transport;
 /// Changes of the members on the forward channel:
 /// <code>
 /// change  = term i64 | tag u64 | since i64 | risk text (empty: none) | count u32 | { kind u8 | id u64 | name text | datacenter text | role u8 | peer URLs texts }*
-///           then, of a setting, from that feature level on: name text | value text
+///           then, of a setting: name text | value text
 /// outcome = term i64 | tag u64 | error u8 | refusal u8 | reason text | index i64
 /// </code>
 /// </summary>

@@ -12,7 +12,7 @@ internal sealed record PeerHello
     /// First byte of an encoded hello. It stays as it is as long as members may speak
     /// <see cref="Model.FeatureLevel.First"/>: what a member says first must be understood by every other one.
     /// </summary>
-    private const byte Version = 5;
+    private const byte Version = 1;
 
     // A peer's claim ends up in the codec of configurations, which counts URLs in a byte.
     private const int MaxUrls = 255;
@@ -71,6 +71,12 @@ internal sealed record PeerHello
     /// record 0, voters with their incarnations.
     /// </summary>
     public required IReadOnlyList<Member> Initial { get; init; }
+
+    /// <summary>
+    /// As "name=value": the settings of the configuration that <see cref="Initial"/> is of. Forming, without a
+    /// proposal: what the sender's options offer (E13).
+    /// </summary>
+    public IReadOnlyList<string> Settings { get; init; } = [];
 
     /// <summary>
     /// The backup that the sender's cluster begins from, or that its directory was restored from; zero: none.
@@ -160,6 +166,7 @@ internal sealed record PeerHello
             writer.Byte((byte)member.Role);
             writer.Texts(member.PeerUrls);
         }
+        writer.Texts(Settings);
         writer.UInt64(Origin);
         writer.Byte((byte)(Seeking ? 1 : 0));
         writer.UInt64(Starts);
@@ -202,6 +209,7 @@ internal sealed record PeerHello
             ConfigurationHash = reader.UInt64(),
             PinnedForYou = reader.UInt64(),
             Initial = DecodeMembers(ref reader),
+            Settings = reader.Texts(),
             Origin = reader.UInt64(),
             Seeking = reader.Byte() != 0,
             Starts = reader.UInt64(),

@@ -194,7 +194,7 @@ internal sealed class PeerListener : IDisposable
             ? context.Gate.Validate(hello, out news)
             : new HelloResponse(
                 HelloVerdict.Unavailable,
-                ChannelHandshake.UnknownChannel(hello.Channel),
+                $"channel {(byte)hello.Channel} is not known here",
                 PeerHello.Untold(hello.Channel)
             );
         Peer? peer = find(hello.From);

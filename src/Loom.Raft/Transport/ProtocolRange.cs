@@ -3,17 +3,13 @@ using Loom.Raft.Model;
 namespace Loom.Raft.Transport;
 
 /// <summary>
-/// The versions of the protocol that a member speaks. They travel in two bytes of the frame of a hello that were always
-/// zero, and that no member looked at: so a member of any version reads the hello of any other.
+/// The versions of the protocol that a member speaks. They travel in two bytes of the frame of a hello, so a member of
+/// any version reads them before it reads the hello.
 /// </summary>
 internal readonly record struct ProtocolRange(int Least, int Newest)
 {
     /// <summary>Of this build.</summary>
-    public static ProtocolRange Own { get; } = new(FeatureLevel.First, FeatureLevel.Newest);
-
-    /// <summary>Zeros are of a member that knows one version only.</summary>
-    public static ProtocolRange Of(byte least, byte newest) =>
-        newest == 0 ? new ProtocolRange(FeatureLevel.First, FeatureLevel.First) : new ProtocolRange(least, newest);
+    public static ProtocolRange Own => new(FeatureLevel.First, FeatureLevel.Newest);
 
     /// <summary>What the two speak with each other; 0: they have no version in common.</summary>
     public int With(ProtocolRange other) =>

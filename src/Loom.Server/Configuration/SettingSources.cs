@@ -124,9 +124,7 @@ internal sealed class SettingSources
             string body = argument.StartsWith("--", StringComparison.Ordinal) ? argument[2..] : argument[1..];
             int equals = body.IndexOf('=', StringComparison.Ordinal);
             string name = equals < 0 ? body : body[..equals];
-            Setting setting = SettingTable.Find(name)
-                ?? Renamed(name, "--" + name)
-                ?? throw Unknown("--" + name, name, "--");
+            Setting setting = SettingTable.Find(name) ?? throw Unknown("--" + name, name, "--");
             string value;
             if (equals >= 0)
             {
@@ -164,10 +162,7 @@ internal sealed class SettingSources
         {
             string suffix = variable[prefix.Length..];
             string value = (string?)environment[variable] ?? "";
-            if (
-                (SettingTable.FindVariable(suffix) ?? Renamed(suffix.Replace('_', '-').ToLowerInvariant(), variable)) is
-                { } setting
-            )
+            if (SettingTable.FindVariable(suffix) is { } setting)
             {
                 values.TryAdd(setting.Name, new SettingValue(value, variable));
             }
@@ -215,7 +210,7 @@ internal sealed class SettingSources
         foreach ((string name, string text) in SettingFile.Read(path, readFile))
         {
             string origin = $"'{name}' in {path}";
-            Setting setting = SettingTable.Find(name) ?? Renamed(name, origin) ?? throw Unknown(origin, name, "");
+            Setting setting = SettingTable.Find(name) ?? throw Unknown(origin, name, "");
             values.TryAdd(setting.Name, new SettingValue(text, origin));
         }
     }
@@ -239,18 +234,6 @@ internal sealed class SettingSources
         {
             values[name] = new SettingValue(text, CertificateFolder);
         }
-    }
-
-    /// <summary>The setting that had this name before; null: none had.</summary>
-    private Setting? Renamed(string name, string origin)
-    {
-        if (!SettingTable.FormerNames.TryGetValue(name, out string? today))
-        {
-            return null;
-        }
-
-        warnings.Add($"{origin} still works, but the setting is now named {today}");
-        return SettingTable.Find(today);
     }
 
     private void CheckUse()

@@ -349,15 +349,6 @@ internal static class SettingTable
         StringComparer.Ordinal
     );
 
-    /// <summary>Names that a setting had before, and its name today. They still work, with a warning.</summary>
-    public static IReadOnlyDictionary<string, string> FormerNames { get; } =
-        new Dictionary<string, string>
-        {
-            ["answer-memory-bytes"] = "response-memory-bytes",
-            ["autopilot-patience"] = "autopilot-failover-delay",
-            ["enable-page"] = "enable-dashboard",
-        };
-
     public static Setting? Find(string name) => ByName.GetValueOrDefault(name);
 
     public static Setting? FindVariable(string name) => ByVariable.GetValueOrDefault(name);

@@ -114,19 +114,6 @@ internal sealed class CallerAccess
         );
     }
 
-    /// <summary>A lease belongs to the user who takes it.</summary>
-    private static Command Sign(Command command, Caller caller) =>
-        command is LeaseGrantCommand grant
-            ? grant with
-            {
-                Caller = caller,
-                IsOwned = !caller.IsAnonymous,
-            }
-            : command with
-            {
-                Caller = caller,
-            };
-
     /// <summary>Proposes a command of the cluster's own: no caller's permissions are checked.</summary>
     public ValueTask<ProposalResult> ProposeTrustedAsync(Command command, CancellationToken cancellationToken)
     {
@@ -168,7 +155,8 @@ internal sealed class CallerAccess
 
             try
             {
-                return await ProposeAsync(Sign(command, caller), caller, cancellationToken).ConfigureAwait(false);
+                return await ProposeAsync(command with { Caller = caller }, caller, cancellationToken)
+                    .ConfigureAwait(false);
             }
             // The session keeps a refusal of apply. So a client repeats the write itself, under its next number (P6).
             catch (LoomException exception)

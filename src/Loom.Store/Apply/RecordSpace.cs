@@ -19,12 +19,10 @@ internal static class RecordSpace
         CommandWriter.KindOf(payload) switch
         {
             CommandKind.Put => payload.Length + PerRecord,
-            CommandKind.Transaction or CommandKind.LargeTransaction or CommandKind.ImportRecords =>
-                (long)PerByteOfTransaction * payload.Length,
+            CommandKind.Transaction or CommandKind.ImportRecords => (long)PerByteOfTransaction * payload.Length,
             CommandKind.Delete
             or CommandKind.Compact
             or CommandKind.LeaseGrant
-            or CommandKind.OwnedLeaseGrant
             or CommandKind.LeaseRevoke
             or CommandKind.LeaseRenew
             or CommandKind.LeaseExpire

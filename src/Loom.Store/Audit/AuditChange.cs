@@ -90,7 +90,6 @@ internal readonly record struct AuditChange(
 
     private static IEnumerable<(string, string)> Settings(Configuration cluster) =>
         from setting in SharedSetting.All
-        where cluster.FeatureLevel >= FeatureLevel.Settings
         let value = cluster.Setting(setting.Name)
         where value is not null
         select (setting.Name.Replace('-', '_'), value);

@@ -26,18 +26,6 @@ internal enum CommandKind : byte
 
     TokenUse = 19,
 
-    /// <summary>
-    /// A transaction with more operations than versions without this kind take: they stop at it instead of deciding
-    /// otherwise than the rest (decision 0062).
-    /// </summary>
-    LargeTransaction = 20,
-
-    /// <summary>
-    /// A grant that makes its caller the lease's owner. Grants of before had callers too, and no owners: a replay must
-    /// not give them one.
-    /// </summary>
-    OwnedLeaseGrant = 21,
-
     AuditNote = 22,
 
     ImportBegin = 23,
@@ -61,12 +49,8 @@ internal sealed record TransactionCommand(Transaction Transaction) : Command;
 
 internal sealed record CompactCommand(long Revision) : Command;
 
-/// <summary>Grants a lease. The id is the proposer's choice; the time to live has its least already.</summary>
-internal sealed record LeaseGrantCommand(long Id, long Seconds) : Command
-{
-    /// <summary>The caller will own it. Only with a caller whose name is known.</summary>
-    public bool IsOwned { get; init; }
-}
+/// <summary>Grants a lease, which its caller owns. The id is the proposer's choice; the time to live has its least already.</summary>
+internal sealed record LeaseGrantCommand(long Id, long Seconds) : Command;
 
 /// <summary>Ends a lease and deletes its keys, whatever its time.</summary>
 internal sealed record LeaseRevokeCommand(long Id) : Command;

@@ -65,19 +65,15 @@ internal static class CommandReader
                 return new PutCommand(ReadPut(ref reader));
             case (int)CommandKind.Delete:
                 return new DeleteCommand(ReadDelete(ref reader));
-            case (int)CommandKind.Transaction or (int)CommandKind.LargeTransaction:
+            case (int)CommandKind.Transaction:
                 int room = payload.Length / LeastElementBytes;
                 return new TransactionCommand(ReadTransaction(ref reader, CommandLimits.MaxNesting, ref room));
             case (int)CommandKind.Compact:
                 Expect(ref reader, 1, "compact");
                 return new CompactCommand(reader.ReadInt64());
             case (int)CommandKind.LeaseGrant:
-            case (int)CommandKind.OwnedLeaseGrant:
                 Expect(ref reader, 2, "grant");
-                return new LeaseGrantCommand(reader.ReadInt64(), reader.ReadInt64())
-                {
-                    IsOwned = kind == (int)CommandKind.OwnedLeaseGrant,
-                };
+                return new LeaseGrantCommand(reader.ReadInt64(), reader.ReadInt64());
             case (int)CommandKind.LeaseRevoke:
                 Expect(ref reader, 1, "revoke");
                 return new LeaseRevokeCommand(reader.ReadInt64());

@@ -77,7 +77,7 @@ internal static class CommandWriter
         {
             CommandKind.Put => "a put",
             CommandKind.Delete => "a delete",
-            CommandKind.Transaction or CommandKind.LargeTransaction => "a transaction",
+            CommandKind.Transaction => "a transaction",
             CommandKind.LeaseRevoke => "the end of a lease",
             CommandKind.LeaseExpire => "the end of leases that were due",
             CommandKind kind => $"a command of kind {kind}",
@@ -88,11 +88,9 @@ internal static class CommandWriter
         {
             PutCommand => CommandKind.Put,
             DeleteCommand => CommandKind.Delete,
-            TransactionCommand transaction => Width(transaction.Transaction) > CommandLimits.DefaultOperations
-                ? CommandKind.LargeTransaction
-                : CommandKind.Transaction,
+            TransactionCommand => CommandKind.Transaction,
             CompactCommand => CommandKind.Compact,
-            LeaseGrantCommand grant => grant.IsOwned ? CommandKind.OwnedLeaseGrant : CommandKind.LeaseGrant,
+            LeaseGrantCommand => CommandKind.LeaseGrant,
             LeaseRevokeCommand => CommandKind.LeaseRevoke,
             LeaseRenewCommand => CommandKind.LeaseRenew,
             LeaseExpireCommand => CommandKind.LeaseExpire,
@@ -148,25 +146,6 @@ internal static class CommandWriter
                 AuthCommandCodec.Write(ref writer, command);
                 break;
         }
-    }
-
-    /// <summary>
-    /// Operations as etcd counts them (Machine/RequestChecks): the longest of the three lists, and what the widest
-    /// transaction in it has.
-    /// </summary>
-    private static int Width(Transaction transaction) =>
-        Math.Max(transaction.Compares.Count, Math.Max(transaction.Success.Count, transaction.Failure.Count))
-        + Math.Max(NestedWidth(transaction.Success), NestedWidth(transaction.Failure));
-
-    private static int NestedWidth(IReadOnlyList<Operation> operations)
-    {
-        int widest = 0;
-        for (int i = 0; i < operations.Count; i++)
-        {
-            widest = operations[i] is NestedOperation nested ? Math.Max(widest, Width(nested.Transaction)) : widest;
-        }
-
-        return widest;
     }
 
     private static int EstimateBytes(Command command) =>

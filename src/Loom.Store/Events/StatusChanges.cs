@@ -91,8 +91,7 @@ internal sealed class StatusChanges(ILogger log, LoomOptions own)
         foreach (SharedSetting setting in SharedSetting.All)
         {
             string name = setting.Name;
-            bool isChanged =
-                before.FeatureLevel >= FeatureLevel.Settings || SharedSetting.Differing(now, own).Contains(setting);
+            bool isChanged = !before.Settings.IsEmpty || SharedSetting.Differing(now, own).Contains(setting);
             if (isChanged && now.Setting(name) is { } value && value != before.Setting(name))
             {
                 log.LogInformation(JournalEvents.SettingChanged, "The setting {Name} is now '{Value}'", name, value);

@@ -15,16 +15,7 @@ internal sealed class ConfigurationKeys<T>(string what)
         StringComparer.OrdinalIgnoreCase
     );
 
-    private readonly Dictionary<string, string> formerNames = new(StringComparer.OrdinalIgnoreCase);
-
     public IEnumerable<string> Names => setters.Keys;
-
-    /// <summary>A key that was renamed still works. Else its value could fall back to the default in silence.</summary>
-    public ConfigurationKeys<T> Formerly(string former, string today)
-    {
-        formerNames.Add(former, today);
-        return this;
-    }
 
     /// <summary>An option with a text, a number or a duration: its type says how it is read.</summary>
     public ConfigurationKeys<T> Add(TextOption option, Action<T, string> set) =>
@@ -73,13 +64,7 @@ internal sealed class ConfigurationKeys<T>(string what)
     {
         foreach (IConfigurationSection child in configuration.GetChildren())
         {
-            string name = formerNames.GetValueOrDefault(child.Key, child.Key);
-            if (name != child.Key && configuration[name] is not null)
-            {
-                continue;
-            }
-
-            if (!setters.TryGetValue(name, out Action<T, IConfigurationSection, List<string>>? set))
+            if (!setters.TryGetValue(child.Key, out Action<T, IConfigurationSection, List<string>>? set))
             {
                 if (configuration is IConfigurationSection)
                 {

@@ -33,7 +33,7 @@ internal sealed record MemberReport
 
     public ProcessReport Process { get; set; } = new();
 
-    /// <summary>Of the last minute. All zero from a member of an older version.</summary>
+    /// <summary>Of the last minute.</summary>
     public LoadReport Load { get; set; }
 
     /// <summary>One for each other member.</summary>
@@ -51,7 +51,7 @@ internal sealed record MemberReport
     /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
     public string? BackupProblem { get; set; }
 
-    /// <summary>When the newest scheduled backup began. Null: there is none, or the member has an older version.</summary>
+    /// <summary>When the newest scheduled backup began. Null: there is none.</summary>
     public DateTimeOffset? LastBackup { get; set; }
 
     public double ElectionTimeoutMilliseconds { get; set; }
@@ -101,7 +101,7 @@ internal sealed record StatusReport
 
     public long Keys { get; set; }
 
-    /// <summary>Of keys, with their history. 0 also from a member of an older version.</summary>
+    /// <summary>Of keys, with their history.</summary>
     public long Versions { get; set; }
 
     public int Watches { get; set; }

@@ -8,9 +8,6 @@ namespace Loom.Store.Inspection;
 /// <summary>The settings of this member as facts.</summary>
 internal static class OwnSettings
 {
-    /// <summary>The former name of the option. Members of different versions compare their settings by it.</summary>
-    public const string FailoverDelayKey = "AutopilotPatience";
-
     /// <summary>Each is named here on purpose: bug reports carry them, and the cluster's token must stay out.</summary>
     public static SortedDictionary<string, string> Of(LoomOptions options) =>
         new(StringComparer.Ordinal)
@@ -29,7 +26,7 @@ internal static class OwnSettings
             [nameof(options.HeartbeatInterval)] = OptionText.Duration(options.HeartbeatInterval),
             [nameof(options.ElectionTimeout)] = OptionText.Duration(options.ElectionTimeout),
             [nameof(options.RequestTimeout)] = OptionText.Duration(options.RequestTimeout),
-            [FailoverDelayKey] = OptionText.Duration(options.AutopilotFailoverDelay),
+            [nameof(options.AutopilotFailoverDelay)] = OptionText.Duration(options.AutopilotFailoverDelay),
             [nameof(options.AutopilotRemovalDelay)] = OptionText.Duration(options.AutopilotRemovalDelay),
             [nameof(options.LeaveOnStop)] = options.LeaveOnStop ? "true" : "false",
             [nameof(options.PreferredDatacenters)] = string.Join(',', options.PreferredDatacenters),
@@ -37,7 +34,6 @@ internal static class OwnSettings
             [nameof(options.MaxRequestBytes)] = OptionText.Count(options.MaxRequestBytes),
             [nameof(options.MaxTransactionOperations)] = OptionText.Count(options.MaxTransactionOperations),
             [nameof(options.RecordMemoryBytes)] = OptionText.Count(options.RecordMemoryBytes),
-            [nameof(options.RecordIndexBytes)] = OptionText.Count(options.RecordIndexBytes),
             [nameof(options.SnapshotCount)] = OptionText.Count(options.SnapshotCount),
             [nameof(options.SnapshotCatchUpEntries)] = OptionText.Count(options.SnapshotCatchUpEntries),
             [nameof(options.SnapshotBytesPerSecond)] = OptionText.Count(options.SnapshotBytesPerSecond),

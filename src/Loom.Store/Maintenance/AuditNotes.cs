@@ -59,9 +59,7 @@ internal sealed class AuditNotes(
         }
     }
 
-    /// <summary>A member of an older version cannot read a note.</summary>
-    private static bool CanCommit(RaftNodeStatus raft) =>
-        raft is { NoQuorum: false, Leader.IsNone: false, FeatureLevel: >= CommandLevel.AuditNotes };
+    private static bool CanCommit(RaftNodeStatus raft) => raft is { NoQuorum: false, Leader.IsNone: false };
 
     private async Task RetryAsync(AuditNoteCommand note, CancellationToken stop)
     {

@@ -31,25 +31,23 @@ internal sealed class LiveSettings(IRaftNode node, LoomOptions own, ILogger log)
     /// <summary>Warns of the options that the cluster overrules, once in the life of the process. One thread.</summary>
     public void Compare(MemberId self)
     {
-        // A member that joins reads the log from its beginning: the settings that it sees there are of long ago.
+        // Only a configuration that pins this member counts. A list has no settings before the cluster forms, and a
+        // member that joins reads the log from its beginning.
         Configuration cluster = node.Configuration;
-        if (hasCompared || cluster.Find(self) is not { } member)
+        if (hasCompared || cluster.Find(self) is not { Incarnation: not 0 })
         {
             return;
         }
 
-        // Before the cluster has settings it has only the goal, which its voters have formed it with. A member that
-        // joins need not name a stricter goal: its list may be too short for that.
-        bool hasSettings = cluster.FeatureLevel >= FeatureLevel.Settings;
-        bool goalCounts = cluster.Goal == PlacementGoal.Majority && (hasSettings || member.Role == MemberRole.Voter);
+        // A member that joins need not name a stricter goal: its list may be too short for that.
         string[] overruled =
         [
             .. SharedSetting
                 .Differing(cluster, own)
-                .Where(one => one == SharedSetting.Goal ? goalCounts : hasSettings)
+                .Where(one => one != SharedSetting.Goal || cluster.Goal == PlacementGoal.Majority)
                 .Select(one => $"{one.Name} is '{cluster.Setting(one.Name)}', not '{one.Own(own)}' ({one.Source})"),
         ];
-        hasCompared = hasSettings || overruled.Length > 0;
+        hasCompared = true;
         if (overruled.Length > 0)
         {
             log.LogWarning(

@@ -13,7 +13,6 @@ namespace Loom.Store.Maintenance;
 /// token in use costs its place in one small entry per third of its time to live, whichever members it is used on.
 /// While nothing is written, the end of a token costs one small entry, too: without it the log would not say that its
 /// time is over, and a restart would bring it back.
-/// Nothing of this is in the log while a member runs an older version, which cannot read it (0030).
 /// </summary>
 internal sealed class TokenTask(
     LoomStateMachine machine,
@@ -39,12 +38,6 @@ internal sealed class TokenTask(
     {
         // A state that was taken over brings no entries.
         machine.Tokens.Advance(raft.ClusterTime);
-        bool namesUses = raft.FeatureLevel >= CommandLevel.Extended;
-        if (raft.ClusterId != 0)
-        {
-            machine.Tokens.EndBy(log: namesUses, raft.LogTime);
-        }
-
         if (now < tickAt || !UnderWay.IsCompleted)
         {
             return;
@@ -52,13 +45,7 @@ internal sealed class TokenTask(
 
         tickAt = now + Math.Min(LongestPause, milliseconds / 6);
         bool isEntryDue = machine.Tokens.Sweep(now, milliseconds, raft.Leader == raft.MemberId ? raft.LogTime : 0);
-        if (
-            raft.Failure is not null
-            || raft.ClusterId == 0
-            || raft.NoQuorum
-            || !namesUses
-            || !machine.Current.Auth.State.IsEnabled
-        )
+        if (raft.Failure is not null || raft.ClusterId == 0 || raft.NoQuorum || !machine.Current.Auth.State.IsEnabled)
         {
             return;
         }

@@ -5,6 +5,6 @@ namespace Loom.Store;
 /// or preferred-datacenters.</param>
 /// <param name="Value">What this member goes by, such as "8GiB". It can be given to a change as it is.</param>
 /// <param name="IsShared">The cluster keeps the value, and all members go by it. False: each member goes by its own
-/// options, because they differed, or because an older member is still there.</param>
+/// options, because they differed.</param>
 /// <param name="Allowed">Which values a change takes, in words for people.</param>
 public sealed record ClusterSetting(string Name, string Value, bool IsShared, string Allowed);

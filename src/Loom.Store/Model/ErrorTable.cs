@@ -203,8 +203,8 @@ internal static class ErrorTable
         new(
             LoomErrorCode.OlderMember,
             "older member",
-            "A member runs an older version of Loom, which takes at most 128 operations in a transaction, and at most 1.75 MiB in a request. More is possible once all members are upgraded.",
-            "Upgrade the member that the message names, or split the request."
+            "A member runs an older version of Loom, which cannot read this request. The request works once all members are upgraded.",
+            "Upgrade the member that the message names, and send the request again."
         ),
         new(
             LoomErrorCode.NewEpoch,

@@ -154,13 +154,6 @@ public sealed class LoomOptions
     public long RecordMemoryBytes { get; set; } = StoreOptionTable.RecordMemoryBytes.Default;
 
     /// <summary>
-    /// Memory in bytes for the hash index of records that older versions need. It is used until all members are
-    /// upgraded; 16 for each record are comfortable. Rounded down to a power of two.
-    /// Default 32 MiB (33554432); at least 1 MiB (1048576).
-    /// </summary>
-    public long RecordIndexBytes { get; set; } = StoreOptionTable.RecordIndexBytes.Default;
-
-    /// <summary>
     /// Applied entries after which a checkpoint of the state is taken at the latest; one is also taken after 32 MiB of
     /// writes, every 10 s in which something was written, and at a clean close.
     /// A restart replays what came after the last one. As etcd's <c>--snapshot-count</c>. Default 100000; at least 1.
@@ -361,7 +354,6 @@ public sealed class LoomOptions
             .. StoreOptionTable.MaxRequestBytes.Errors(MaxRequestBytes),
             .. StoreOptionTable.MaxTransactionOperations.Errors(MaxTransactionOperations),
             .. StoreOptionTable.RecordMemoryBytes.Errors(RecordMemoryBytes),
-            .. StoreOptionTable.RecordIndexBytes.Errors(RecordIndexBytes),
             .. StoreOptionTable.QuotaBytes.Errors(QuotaBytes),
             .. StoreOptionTable.MinFreeDiskBytes.Errors(MinFreeDiskBytes),
             .. StoreOptionTable.AuditRetentionBytes.Errors(AuditRetentionBytes),

@@ -73,8 +73,7 @@ internal static class NodeErrors
     /// <param name="names">The members that hold the request up.</param>
     /// <param name="isKnown">They run an older version. False: they are not connected, so they may.</param>
     /// <param name="what">What an older version does not read.</param>
-    /// <param name="otherwise">What the caller can do without an upgrade.</param>
-    public static LoomException OlderMember(IReadOnlyList<string> names, bool isKnown, string what, string otherwise)
+    public static LoomException OlderMember(IReadOnlyList<string> names, bool isKnown, string what)
     {
         string who = names.Count == 0 ? "a member" : string.Join(", ", names);
         string state = (isKnown, names.Count) switch
@@ -86,7 +85,7 @@ internal static class NodeErrors
         };
         return new(
             LoomErrorCode.OlderMember,
-            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, or {otherwise}."
+            $"{who} {state} not read {what}. Outcome of this write: not applied. Upgrade {who}, and send the request again."
         );
     }
 

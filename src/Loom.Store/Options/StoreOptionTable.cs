@@ -49,17 +49,6 @@ internal static class StoreOptionTable
             Least = 16 << 20,
         };
 
-    public static RangeOption<long> RecordIndexBytes { get; } =
-        new(
-            nameof(RecordIndexBytes),
-            32L << 20,
-            OptionText.Bytes,
-            "memory for the index of records that older versions need, in bytes; unused once all members are upgraded"
-        )
-        {
-            Least = 1 << 20,
-        };
-
     public static RangeOption<long> QuotaBytes { get; } =
         new(
             nameof(QuotaBytes),

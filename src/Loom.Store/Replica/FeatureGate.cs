@@ -1,4 +1,3 @@
-using System.Globalization;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
@@ -16,59 +15,16 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
     // The level never falls, so it is not looked up again.
-    private volatile int reached = CommandLevel.First;
-
-    /// <summary>The command as all members can read it: a lease has no owner until they know of owners.</summary>
-    public ValueTask<Command> FitAsync(Command command, CancellationToken cancellationToken) =>
-        command is LeaseGrantCommand { IsOwned: true } grant && reached < CommandLevel.Extended
-            ? FitAsync(grant, cancellationToken)
-            : ValueTask.FromResult(command);
-
-    /// <summary>A cluster that has just formed raises its level in a moment: the lease waits for that.</summary>
-    private async ValueTask<Command> FitAsync(LeaseGrantCommand grant, CancellationToken cancellationToken)
-    {
-        long began = time.GetTimestamp();
-        while (node.Configuration.FeatureLevel < CommandLevel.Extended)
-        {
-            if (!IsRising(node.Status) || time.GetElapsedTime(began) >= timeout)
-            {
-                return grant with { IsOwned = false };
-            }
-
-            await PauseAsync(cancellationToken).ConfigureAwait(false);
-        }
-
-        return grant;
-    }
-
-    /// <summary>All members that have ever come are here, and none is older.</summary>
-    private bool IsRising(RaftNodeStatus status) =>
-        !status.NoQuorum
-        && status.Role is not (NodeRole.Stopped or NodeRole.Failed)
-        && status.Peers.All(peer =>
-            peer.Connected
-                ? peer.ProtocolVersion is 0 or >= CommandLevel.Extended
-                : node.Configuration.Find(peer.Id)?.Incarnation == 0
-        );
+    private volatile int reached = FeatureLevel.First;
 
     /// <summary>Returns once all members can read the command.</summary>
     /// <exception cref="LoomException">OlderMember: one of them cannot. NoQuorum: it is not known.</exception>
     public ValueTask RequireAsync(ReadOnlySpan<byte> payload, CancellationToken cancellationToken) =>
         CommandLevel.Of(payload) is var level && level <= reached
             ? ValueTask.CompletedTask
-            : WaitAsync(level, Describe(payload), "split the request", cancellationToken);
+            : WaitAsync(level, CommandWriter.Describe(payload), cancellationToken);
 
-    /// <summary>Returns once all members know settings of the cluster.</summary>
-    /// <exception cref="LoomException">OlderMember: one of them does not. NoQuorum: it is not known.</exception>
-    public ValueTask RequireSettingsAsync(CancellationToken cancellationToken) =>
-        WaitAsync(
-            FeatureLevel.Settings,
-            "settings of the cluster",
-            "change the flags of each member",
-            cancellationToken
-        );
-
-    private async ValueTask WaitAsync(int level, string what, string otherwise, CancellationToken cancellationToken)
+    private async ValueTask WaitAsync(int level, string what, CancellationToken cancellationToken)
     {
         long began = time.GetTimestamp();
         while (true)
@@ -89,12 +45,12 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
             string[] old = Names(status, peer => peer.ProtocolVersion > 0 && peer.ProtocolVersion < level);
             if (old.Length > 0)
             {
-                throw NodeErrors.OlderMember(old, isKnown: true, what, otherwise);
+                throw NodeErrors.OlderMember(old, isKnown: true, what);
             }
 
             if (time.GetElapsedTime(began) >= timeout)
             {
-                throw NodeErrors.OlderMember(Names(status, peer => !peer.Connected), isKnown: false, what, otherwise);
+                throw NodeErrors.OlderMember(Names(status, peer => !peer.Connected), isKnown: false, what);
             }
 
             await PauseAsync(cancellationToken).ConfigureAwait(false);
@@ -108,14 +64,4 @@ internal sealed class FeatureGate(IRaftNode node, TimeSpan timeout, TimeProvider
 
     private string[] Names(RaftNodeStatus status, Func<PeerStatus, bool> which) =>
         [.. status.Peers.Where(which).Select(peer => node.Configuration.Find(peer.Id)?.Name ?? $"{peer.Id}")];
-
-    private static string Describe(ReadOnlySpan<byte> payload) =>
-        CommandWriter.KindOf(payload) == CommandKind.LargeTransaction
-            ? $"transactions of more than {CommandLimits.DefaultOperations} operations"
-        : payload.Length > CommandLevel.FirstPayloadBytes
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"requests of more than {CommandLevel.FirstPayloadBytes:N0} bytes"
-            )
-        : "this request";
 }

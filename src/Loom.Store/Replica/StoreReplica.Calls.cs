@@ -171,10 +171,6 @@ internal sealed partial class StoreReplica
         }
     }
 
-    /// <inheritdoc cref="FeatureGate.RequireSettingsAsync"/>
-    public ValueTask RequireSettingsAsync(CancellationToken cancellationToken) =>
-        features.RequireSettingsAsync(cancellationToken);
-
     public async ValueTask<Configuration> ChangeMembersAsync(
         MembershipChange change,
         CancellationToken cancellationToken
@@ -268,9 +264,7 @@ internal sealed partial class StoreReplica
         CancellationToken cancellationToken
     )
     {
-        ProposalBody body = CommandWriter.EncodeBody(
-            await features.FitAsync(command, cancellationToken).ConfigureAwait(false)
-        );
+        ProposalBody body = CommandWriter.EncodeBody(command);
 
         // The limit is for callers. A small one must not keep leases from ending.
         if (body.Payload.Length > Options.MaxRequestBytes && command is not LeaseExpireCommand)

@@ -13,7 +13,7 @@ internal static class LeaseRule
 {
     public static Decision Grant(LeaseGrantCommand grant, StagedView state, bool wantsResult)
     {
-        string? owner = grant.IsOwned ? grant.Caller?.User : null;
+        string? owner = grant.Caller is { IsAnonymous: false } caller ? caller.User : null;
         LoomErrorCode refusal =
             state.Leases.TryFind(grant.Id, out _) ? LoomErrorCode.LeaseExists
             : !state.Leases.HasRoom(owner) ? LoomErrorCode.TooManyLeases

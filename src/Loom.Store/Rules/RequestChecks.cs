@@ -171,7 +171,7 @@ internal static class RequestChecks
 internal readonly record struct OperationLimits(int InList, int Together)
 {
     /// <summary>
-    /// What stands in the log was accepted when it was proposed, maybe by an older version: apply holds only what
+    /// What stands in the log was accepted when it was proposed, maybe by a member with a higher limit: apply holds only what
     /// protects the member.
     /// </summary>
     public static OperationLimits OfLog { get; } = new(CommandLimits.MaxOperations, int.MaxValue);

@@ -22,7 +22,7 @@ internal enum BackupFrameKind : byte
 /// bytes, then the SHA-256 of all of them), so that
 /// <c>etcdctl snapshot save</c> takes it. Little-endian:
 /// <code>
-///    0 u32 magic "LMBK" | 4 u16 format = 1 | 6 u16 zero | 8 u32 zero | 12 u32 CRC-32C of bytes 0 to 11
+///    0 u32 magic "LMBK" | 4 u16 format = 2 | 6 u16 zero | 8 u32 zero | 12 u32 CRC-32C of bytes 0 to 11
 /// 16 frames: u32 CRC-32C of the rest of the frame | u8 kind | u8[3] zero | u64 number, from 1 | u32 length of the
 /// cursor | u32 length of the body | cursor | body
 ///        1 manifest (SnapshotManifestCodec), no cursor
@@ -47,7 +47,7 @@ internal static class BackupArchive
     public const int MaxChunkBytes = 20 * 1024 * 1024;
 
     private const uint Magic = 0x4B42_4D4C;
-    private const ushort Format = 1;
+    private const ushort Format = 2;
 
     /// <summary>What every archive begins with.</summary>
     public static ReadOnlySpan<byte> MagicBytes => "LMBK"u8;
@@ -81,7 +81,7 @@ internal static class BackupArchive
         if (format != Format)
         {
             throw RaftException.CannotOpen(
-                $"The backup has format {format}; this version of Loom knows {Format}. Use the version of Loom that made it, or a newer one."
+                $"The backup has format {format} and this version of Loom reads only {Format}, so nothing was changed: use the version that made it."
             );
         }
     }

@@ -8,20 +8,19 @@ namespace Loom.Store.State;
 /// are not here: each record names its lease.
 /// Ascending by (expiry, id), so that equal tables have equal bytes:
 /// <code>
-///   0 u8 format | 1 u32 count | format 2: u16 owners, then the names of the owners, ascending: u16 length, UTF-8
-/// per lease: i64 id | i64 granted seconds | i64 expiry in cluster time, ns | format 2: u16 place of its owner among
+///   0 u8 format = 2 | 1 u32 count | u16 owners, then the names of the owners, ascending: u16 length, UTF-8
+/// per lease: i64 id | i64 granted seconds | i64 expiry in cluster time, ns | u16 place of its owner among
 /// them, from 1; 0: none
 /// </code>
-/// Format 1 where no lease has an owner, else format 2.
 /// Little-endian, without a checksum of its own: <see cref="State.MachineState"/> says who guards it.
 /// </summary>
 internal sealed class AllLeases
 {
     private const string Part = "The table of leases";
-    private const byte Format = 1;
-    private const byte FormatWithOwners = 2;
+    private const byte Format = 2;
     private const int HeaderBytes = 5;
     private const int LeaseBytes = 24;
+    private const int EntryBytes = LeaseBytes + LeaseOwners.PlaceBytes;
 
     private readonly IReadOnlyList<Lease>[] pages;
     private LeaseOwners? owners;
@@ -46,7 +45,7 @@ internal sealed class AllLeases
     /// <summary>When the next one is due, in cluster time; long.MaxValue: there is none.</summary>
     public long NextExpiry => Count > 0 ? pages[0][0].Expiry : long.MaxValue;
 
-    public int EncodedBytes => HeaderBytes + Owners.EncodedBytes + (Count * (LeaseBytes + Owners.PlaceBytes));
+    public int EncodedBytes => HeaderBytes + Owners.EncodedBytes + (Count * EntryBytes);
 
     // Gathered when they are written down, and not while the applier waits.
     private LeaseOwners Owners => owners ??= LeaseOwners.Of(InOrder);
@@ -58,7 +57,7 @@ internal sealed class AllLeases
     public void Encode(Span<byte> bytes)
     {
         LeaseOwners owners = Owners;
-        bytes[0] = owners.Any ? FormatWithOwners : Format;
+        bytes[0] = Format;
         BinaryPrimitives.WriteInt32LittleEndian(bytes[1..], Count);
         Span<byte> rest = bytes[HeaderBytes..];
         owners.Encode(rest);
@@ -67,7 +66,7 @@ internal sealed class AllLeases
         {
             Encode(lease, rest);
             owners.EncodePlace(lease.Owner, rest[LeaseBytes..]);
-            rest = rest[(LeaseBytes + owners.PlaceBytes)..];
+            rest = rest[EntryBytes..];
         }
     }
 
@@ -87,16 +86,15 @@ internal sealed class AllLeases
             throw Damaged($"{bytes.Length} bytes");
         }
 
-        if (bytes[0] is not (Format or FormatWithOwners))
+        if (bytes[0] != Format)
         {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format} and {FormatWithOwners}");
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format}");
         }
 
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(bytes[1..]);
         ReadOnlySpan<byte> rest = bytes[HeaderBytes..];
-        LeaseOwners owners = bytes[0] == FormatWithOwners ? LeaseOwners.Decode(ref rest) : LeaseOwners.None;
-        int size = LeaseBytes + owners.PlaceBytes;
-        if (count > LeaseTable.MaxLeases || rest.Length != count * size)
+        LeaseOwners owners = LeaseOwners.Decode(ref rest);
+        if (count > LeaseTable.MaxLeases || rest.Length != count * EntryBytes)
         {
             throw Damaged($"{count} leases in {bytes.Length} bytes");
         }
@@ -104,7 +102,7 @@ internal sealed class AllLeases
         Lease[] leases = new Lease[count];
         for (int i = 0; i < leases.Length; i++)
         {
-            ReadOnlySpan<byte> place = rest.Slice(i * size, size);
+            ReadOnlySpan<byte> place = rest.Slice(i * EntryBytes, EntryBytes);
             leases[i] = new Lease(
                 BinaryPrimitives.ReadInt64LittleEndian(place),
                 BinaryPrimitives.ReadInt64LittleEndian(place[8..]),

@@ -13,8 +13,6 @@ namespace Loom.Store.State;
 /// The log decides when a token ends. The last entry that named the token must be older than an entry applied here, by
 /// more than the time to live. So a token that has ended has also ended for a member that replays the log. The member's
 /// own clock only says when to ask for such an entry.
-/// While the log cannot name uses, because a member runs an older version (0030), the own clock decides alone: a token
-/// then lives as long as it is used on this member.
 /// Bounded by <see cref="Limit"/>: beyond it, the token that was not used for longest goes.
 /// </remarks>
 internal sealed class AuthTokens
@@ -29,7 +27,6 @@ internal sealed class AuthTokens
     // The one that came, or was used, last at the end.
     private readonly LinkedList<Known> byUse = new();
     private long reached;
-    private bool endsByClock;
 
     public int Count
     {
@@ -52,27 +49,6 @@ internal sealed class AuthTokens
         {
             long found = Interlocked.CompareExchange(ref reached, clusterTime, before);
             before = found == before ? clusterTime : found;
-        }
-    }
-
-    /// <summary>Whether the log decides when a token ends, or the own clock.</summary>
-    /// <param name="log">The log does.</param>
-    /// <param name="logTime">Stamp of the last entry, or of the next one, ns. When the log takes over, the time of all
-    /// tokens that were used here begins again. The others stay as old as the log says: a member that joins reads names
-    /// of tokens that ended long ago.</param>
-    public void EndBy(bool log, long logTime)
-    {
-        lock (gate)
-        {
-            if (log && endsByClock)
-            {
-                foreach (Known known in byUse.Where(known => known.UsedAt != Unstamped))
-                {
-                    known.NamedTime = Math.Max(known.NamedTime, logTime);
-                }
-            }
-
-            endsByClock = !log;
         }
     }
 
@@ -115,7 +91,7 @@ internal sealed class AuthTokens
                 return null;
             }
 
-            if (IsOver(known.Value, Volatile.Read(ref reached), now, timeToLive))
+            if (known.Value.IsOver(Volatile.Read(ref reached), now, timeToLive))
             {
                 Remove(known);
                 return null;
@@ -151,14 +127,14 @@ internal sealed class AuthTokens
                     at.Value.NamedAt = now;
                 }
 
-                if (IsOver(at.Value, Volatile.Read(ref reached), now, timeToLive))
+                if (at.Value.IsOver(Volatile.Read(ref reached), now, timeToLive))
                 {
                     Remove(at);
                 }
                 else
                 {
                     isEntryDue |=
-                        IsOver(at.Value, logTime, now, timeToLive)
+                        at.Value.IsOver(logTime, now, timeToLive)
                         || now - Math.Max(at.Value.NamedAt, at.Value.UsedAt) > timeToLive * 3 / 2;
                 }
             }
@@ -195,9 +171,6 @@ internal sealed class AuthTokens
         return found;
     }
 
-    private bool IsOver(Known known, long clusterTime, long now, long timeToLive) =>
-        endsByClock ? known.IsOver(now, timeToLive) : known.IsOver(clusterTime, now, timeToLive);
-
     private void Remove(LinkedListNode<Known> known)
     {
         byUse.Remove(known);
@@ -211,7 +184,7 @@ internal sealed class AuthTokens
         public KnownToken Token { get; } = token;
 
         /// <summary>Stamp of the entry that named it last, ns.</summary>
-        public long NamedTime { get; set; } = namedTime;
+        public long NamedTime { get; } = namedTime;
 
         /// <summary>When it was used here since the log named it.</summary>
         public long UsedAt { get; set; } = Unstamped;
@@ -230,10 +203,6 @@ internal sealed class AuthTokens
             bool isUsed = UsedAt != Unstamped && now - UsedAt <= timeToLive;
             return unnamed > (isUsed ? timeToLive * 3 / 2 : timeToLive);
         }
-
-        /// <summary>By this member's clock alone.</summary>
-        public bool IsOver(long now, long timeToLive) =>
-            Math.Max(NamedAt, UsedAt) is not Unstamped and long last && now - last > timeToLive;
     }
 
     /// <summary>Only for look-ups: nothing is ever enumerated in its order.</summary>

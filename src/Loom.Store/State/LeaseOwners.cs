@@ -5,25 +5,20 @@ using Loom.Store.Model;
 namespace Loom.Store.State;
 
 /// <summary>
-/// The owners of a table of leases, each name once, ascending, as <see cref="AllLeases"/> writes them down. Without an
-/// owner they take no byte.
+/// The owners of a table of leases, each name once, ascending, as <see cref="AllLeases"/> writes them down.
 /// </summary>
 internal sealed class LeaseOwners
 {
+    /// <summary>Bytes per lease that name its owner.</summary>
+    public const int PlaceBytes = 2;
+
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private readonly string[] names;
 
     private LeaseOwners(string[] names) => this.names = names;
 
-    public static LeaseOwners None { get; } = new([]);
-
-    public bool Any => names.Length > 0;
-
-    /// <summary>Bytes per lease that say whose it is.</summary>
-    public int PlaceBytes => Any ? 2 : 0;
-
-    public int EncodedBytes => Any ? 2 + names.Sum(name => 2 + Utf8.GetByteCount(name)) : 0;
+    public int EncodedBytes => 2 + names.Sum(name => 2 + Utf8.GetByteCount(name));
 
     public static LeaseOwners Of(IEnumerable<Lease> leases)
     {
@@ -36,16 +31,11 @@ internal sealed class LeaseOwners
             }
         }
 
-        return found.Count == 0 ? None : new([.. found]);
+        return new([.. found]);
     }
 
     public void Encode(Span<byte> bytes)
     {
-        if (!Any)
-        {
-            return;
-        }
-
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, checked((ushort)names.Length));
         bytes = bytes[2..];
         foreach (string name in names)
@@ -56,24 +46,17 @@ internal sealed class LeaseOwners
         }
     }
 
-    public void EncodePlace(string? owner, Span<byte> bytes)
-    {
-        if (Any)
-        {
-            BinaryPrimitives.WriteUInt16LittleEndian(
-                bytes,
-                owner is null
-                    ? (ushort)0
-                    : checked((ushort)(1 + Array.BinarySearch(names, owner, StringComparer.Ordinal)))
-            );
-        }
-    }
+    public void EncodePlace(string? owner, Span<byte> bytes) =>
+        BinaryPrimitives.WriteUInt16LittleEndian(
+            bytes,
+            owner is null ? (ushort)0 : checked((ushort)(1 + Array.BinarySearch(names, owner, StringComparer.Ordinal)))
+        );
 
     /// <summary>Takes them from the beginning of the bytes.</summary>
     public static LeaseOwners Decode(ref ReadOnlySpan<byte> bytes)
     {
         string[] names = new string[Length(ref bytes)];
-        if (names.Length is 0 or > LeaseTable.MaxOwners)
+        if (names.Length > LeaseTable.MaxOwners)
         {
             throw AllLeases.Damaged($"{names.Length} owners");
         }
@@ -93,7 +76,7 @@ internal sealed class LeaseOwners
     /// <summary>The owner whose place these bytes name.</summary>
     public string? At(ReadOnlySpan<byte> place)
     {
-        int at = Any ? BinaryPrimitives.ReadUInt16LittleEndian(place) : 0;
+        int at = BinaryPrimitives.ReadUInt16LittleEndian(place);
         return at == 0 ? null
             : at <= names.Length ? names[at - 1]
             : throw AllLeases.Damaged($"owner {at} of {names.Length}");

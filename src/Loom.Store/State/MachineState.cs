@@ -13,8 +13,7 @@ namespace Loom.Store.State;
 /// (<see cref="AlarmTable"/>) | the leases (<see cref="AllLeases"/>) | users and roles (<see cref="AuthStateCodec"/>)
 /// </code>
 /// Format 5 is written only during an import, and ends with the <see cref="ImportState"/>.
-/// Format 3 had no users and roles, and no length of the leases; format 2 had no leases, and the alarms at 25; format 1
-/// had no epoch either, and the alarms at 17. All are read. Little-endian. It has no checksum of its own: whatever
+/// Little-endian. It has no checksum of its own: whatever
 /// holds it (a checkpoint's file, a snapshot's manifest) is checksummed as a whole before this is read.
 /// </summary>
 /// <param name="Revision">The newest revision.</param>
@@ -36,13 +35,7 @@ internal sealed record MachineState(
     private const string Part = "The store's state";
     private const byte FormatWithImport = 5;
     private const byte Format = 4;
-    private const byte FormatWithoutAuth = 3;
-    private const byte FormatWithoutLeases = 2;
-    private const byte FormatWithoutEpoch = 1;
     private const int HeaderBytes = 33;
-    private const int HeaderBytesWithoutAuth = 29;
-    private const int HeaderBytesWithoutLeases = 25;
-    private const int HeaderBytesWithoutEpoch = 17;
 
     /// <summary>A store that nothing was written to: revision 1, as in etcd.</summary>
     public static MachineState Initial { get; } = new(1, -1, AlarmTable.Empty, AllLeases.Empty, AuthState.Initial);
@@ -85,54 +78,35 @@ internal sealed record MachineState(
                 };
         }
 
-        if (
-            !bytes.IsEmpty && bytes[0] is not (Format or FormatWithoutAuth or FormatWithoutLeases or FormatWithoutEpoch)
-        )
+        if (bytes is [not Format, ..])
         {
-            throw StateErrors.OtherFormat(Part, bytes[0], $"{FormatWithoutEpoch} to {FormatWithImport}");
+            throw StateErrors.OtherFormat(Part, bytes[0], $"{Format} and {FormatWithImport}");
         }
 
-        byte format = bytes.IsEmpty ? Format : bytes[0];
-        int header = format switch
-        {
-            FormatWithoutEpoch => HeaderBytesWithoutEpoch,
-            FormatWithoutLeases => HeaderBytesWithoutLeases,
-            FormatWithoutAuth => HeaderBytesWithoutAuth,
-            _ => HeaderBytes,
-        };
-        if (bytes.Length < header)
+        if (bytes.Length < HeaderBytes)
         {
             throw Damaged($"{bytes.Length} bytes");
         }
 
         long revision = BinaryPrimitives.ReadInt64LittleEndian(bytes[1..]);
         long compacted = BinaryPrimitives.ReadInt64LittleEndian(bytes[9..]);
-        long epoch = format == FormatWithoutEpoch ? 0 : BinaryPrimitives.ReadInt64LittleEndian(bytes[17..]);
+        long epoch = BinaryPrimitives.ReadInt64LittleEndian(bytes[17..]);
         if (revision < 1 || compacted < -1 || compacted > revision || epoch < 0)
         {
             throw Damaged($"revision {revision}, compacted {compacted}, epoch {epoch}");
         }
 
-        ReadOnlySpan<byte> tables = bytes[header..];
-        MachineState state = Initial with { Revision = revision, CompactRevision = compacted, Epoch = epoch };
-        if (format is FormatWithoutEpoch or FormatWithoutLeases)
-        {
-            return state with { Alarms = AlarmTable.Decode(tables) };
-        }
-
+        ReadOnlySpan<byte> tables = bytes[HeaderBytes..];
         ReadOnlySpan<byte> alarms = Take(ref tables, BinaryPrimitives.ReadUInt32LittleEndian(bytes[25..]), "alarms");
-        if (format == FormatWithoutAuth)
-        {
-            return state with { Alarms = AlarmTable.Decode(alarms), Leases = AllLeases.Decode(tables) };
-        }
-
         ReadOnlySpan<byte> leases = Take(ref tables, BinaryPrimitives.ReadUInt32LittleEndian(bytes[29..]), "leases");
-        return state with
-        {
-            Alarms = AlarmTable.Decode(alarms),
-            Leases = AllLeases.Decode(leases),
-            Auth = AuthStateCodec.Decode(tables),
-        };
+        return new MachineState(
+            revision,
+            compacted,
+            AlarmTable.Decode(alarms),
+            AllLeases.Decode(leases),
+            AuthStateCodec.Decode(tables),
+            epoch
+        );
     }
 
     private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> tables, uint length, string what)

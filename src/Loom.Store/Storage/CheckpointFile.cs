@@ -14,7 +14,7 @@ namespace Loom.Store.Storage;
 /// Little-endian:
 /// <code>
 /// offset 0    "LMCK"
-///        4    u32 version: 1 while records have hash chains, then 2
+///        4    u32 version = 3
 ///        8    u32 crc32c of everything but itself
 ///        12   u32 length of the file
 ///        16   u64 cluster id
@@ -25,7 +25,6 @@ namespace Loom.Store.Storage;
 ///        64   u32 length, FASTER's description of its log at that moment
 ///             u32 length, Raft's section
 ///             u32 length, the machine's state
-///             version 2: i64 the address at which the hash chains end
 /// </code>
 /// </remarks>
 internal sealed record CheckpointFile
@@ -33,8 +32,7 @@ internal sealed record CheckpointFile
     /// <summary>Far more than sessions can fill (P2).</summary>
     public const int MaxBytes = 64 << 20;
 
-    private const int Version = 2;
-    private const int ChainedVersion = 1;
+    private const int Version = 3;
     private const int HeaderBytes = 64;
 
     public required ulong ClusterId { get; init; }
@@ -52,20 +50,16 @@ internal sealed record CheckpointFile
     /// <summary>FASTER's description of its log, without sessions.</summary>
     public required byte[] Log { get; init; }
 
-    /// <summary>From this address on no record links to another (<see cref="HashChains"/>).</summary>
-    public long ChainsEnd { get; init; } = HashChains.Endless;
-
     public long Index => Stored.At.Index;
 
     public byte[] Encode()
     {
         ReadOnlySpan<byte> section = Stored.At.Section.Span,
             state = Stored.State.Span;
-        bool isChained = ChainsEnd == HashChains.Endless;
-        byte[] bytes = new byte[HeaderBytes + 12 + Log.Length + section.Length + state.Length + (isChained ? 0 : 8)];
+        byte[] bytes = new byte[HeaderBytes + 12 + Log.Length + section.Length + state.Length];
         Span<byte> head = bytes;
         "LMCK"u8.CopyTo(head);
-        BinaryPrimitives.WriteInt32LittleEndian(head[4..], isChained ? ChainedVersion : Version);
+        BinaryPrimitives.WriteInt32LittleEndian(head[4..], Version);
         BinaryPrimitives.WriteInt32LittleEndian(head[12..], bytes.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(head[16..], ClusterId);
         BinaryPrimitives.WriteUInt64LittleEndian(head[24..], Member.Value);
@@ -78,11 +72,6 @@ internal sealed record CheckpointFile
         Put(ref rest, Log);
         Put(ref rest, section);
         Put(ref rest, state);
-        if (!isChained)
-        {
-            BinaryPrimitives.WriteInt64LittleEndian(rest, ChainsEnd);
-        }
-
         BinaryPrimitives.WriteUInt32LittleEndian(head[8..], Crc32C.OfHeader(bytes));
         return bytes;
     }
@@ -106,10 +95,10 @@ internal sealed record CheckpointFile
         }
 
         int version = BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]);
-        if (version is not (ChainedVersion or Version))
+        if (version != Version)
         {
             throw RaftException.CannotOpen(
-                $"{path} is of format {version}, this version of Loom knows {Version}. Start the version that wrote it, or a newer one."
+                $"{path} is of format {version}, this version of Loom knows {Version}. Start the version that wrote it."
             );
         }
 
@@ -133,10 +122,6 @@ internal sealed record CheckpointFile
             PageBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[56..]),
             SegmentBytes = BinaryPrimitives.ReadInt32LittleEndian(bytes[60..]),
             Log = log,
-            ChainsEnd =
-                version == ChainedVersion ? HashChains.Endless
-                : rest.Length == 8 ? BinaryPrimitives.ReadInt64LittleEndian(rest)
-                : throw new CheckpointDamagedException(path, HeaderBytes, "it does not say where the chains end"),
         };
     }
 

@@ -40,7 +40,7 @@ internal sealed class CheckpointTarget(
     public void Adopted() => inForce = true;
 
     /// <summary>Durable on return. The record files are.</summary>
-    public CheckpointFile Write(StoredState state, byte[] log, long chainsEnd, RecordDevice device)
+    public CheckpointFile Write(StoredState state, byte[] log, RecordDevice device)
     {
         CheckpointFile file = new()
         {
@@ -51,7 +51,6 @@ internal sealed class CheckpointTarget(
             PageBytes = device.PageBytes,
             SegmentBytes = device.SegmentBytes,
             Log = log,
-            ChainsEnd = chainsEnd,
         };
         KeptCheckpoint kept = new(new(file.Index), file);
         if (!inForce)

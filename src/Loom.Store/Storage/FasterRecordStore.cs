@@ -23,13 +23,12 @@ internal sealed class FasterRecordStore : IRecordStore
     /// <summary>The record files are <c>hlog.log.0, .1, …</c></summary>
     public const string FileName = "hlog.log";
 
-    // Without chains all keys have one hash.
+    // All keys have one hash.
     private const long LeastIndexBytes = 4096;
 
     private readonly RecordStoreOptions options;
     private readonly RecordErrors errors;
     private readonly RecordDevice device;
-    private readonly HashChains chains;
     private readonly FasterKV<StoredKey, SpanByte> store;
     private readonly RecordAddresses addresses;
     private readonly MemoryPages memory;
@@ -53,9 +52,8 @@ internal sealed class FasterRecordStore : IRecordStore
         this.options = options;
         errors = new(onError);
         HintFiles hints = new(directory, (int)options.SegmentBytes);
-        hints.KeepWithin(from?.Extent.Begin ?? 0, from is { Extent.HasChains: false } ? from.Extent.End : 0);
+        hints.KeepWithin(from?.Extent.Begin ?? 0, from?.Extent.End ?? 0);
         device = new(Path.Combine(directory, FileName), options, errors);
-        chains = new(from?.Extent.ChainsEnd ?? (options.KeepsChains() ? HashChains.Endless : 0));
         FasterCommits commits = new();
         store = new(Settings(commits));
         memory = new(store.Log, device.PageBytes);
@@ -172,8 +170,8 @@ internal sealed class FasterRecordStore : IRecordStore
         {
             LogDevice = device,
             CheckpointManager = commits,
-            EqualityComparer = chains,
-            IndexSize = chains.AreKept ? options.IndexBytes : LeastIndexBytes,
+            EqualityComparer = new OneHash(),
+            IndexSize = LeastIndexBytes,
             MemorySize = options.MemoryBytes,
             PageSize = options.PageBytes,
             SegmentSize = options.SegmentBytes,
@@ -183,14 +181,14 @@ internal sealed class FasterRecordStore : IRecordStore
             TryRecoverLatest = false,
         };
 
-    private RecordSession NewSession() => store.For(new RecordFunctions(memory, chains)).NewSession<RecordFunctions>();
+    private RecordSession NewSession() => store.For(new RecordFunctions(memory)).NewSession<RecordFunctions>();
 
     private void Recover(FasterCommits commits, Recovered from)
     {
         try
         {
-            // To go on with the chains, FASTER must know every record. Else it reads what it keeps in memory.
-            Recover(commits, from.Log, chains.AreKept ? from.Extent.Begin : from.Extent.Hot, from.Extent.End);
+            // FASTER reads only what it keeps in memory.
+            Recover(commits, from.Log, from.Extent.Hot, from.Extent.End);
         }
         catch
         {
@@ -234,7 +232,6 @@ internal sealed class FasterRecordStore : IRecordStore
     public bool TryReserve(long bytes, long largest, out string? obstacle)
     {
         errors.ThrowIfAny();
-        EndChainsIfAllowed();
         largest = Math.Min(largest, MaxRecordBytes + RecordOverheadBytes);
         long pages = 1 + (bytes / (device.PageBytes - largest));
         return device.Reserve.TryAllocate(store.Log.TailAddress + bytes + (pages * largest), out obstacle);
@@ -253,8 +250,7 @@ internal sealed class FasterRecordStore : IRecordStore
     public bool BeginCheckpoint(Func<StoredState> state, Action<Exception?> completed)
     {
         errors.ThrowIfAny();
-        EndChainsIfAllowed();
-        return checkpoints?.Begin(writer.Session, addresses.Begin, chains.End, state, completed) ?? false;
+        return checkpoints?.Begin(writer.Session, addresses.Begin, state, completed) ?? false;
     }
 
     /// <summary>For tests: does something inside of FASTER, so that no checkpoint can begin meanwhile.</summary>
@@ -318,14 +314,6 @@ internal sealed class FasterRecordStore : IRecordStore
         writer.Dispose();
         store.Dispose();
         return true;
-    }
-
-    private void EndChainsIfAllowed()
-    {
-        if (chains.AreKept && !options.KeepsChains())
-        {
-            chains.End = store.Log.TailAddress;
-        }
     }
 
     /// <summary>What a start has found of a checkpoint.</summary>

@@ -7,12 +7,8 @@ namespace Loom.Store.Storage;
 /// <param name="End">The byte after the last one.</param>
 /// <param name="Fuzzy">From here on there may be records of the next version, which a recovery takes back.</param>
 /// <param name="Hot">From here on the records were in memory: the start of a page, or the begin.</param>
-/// <param name="ChainsEnd">From here on no record links to another (<see cref="HashChains"/>).</param>
-internal readonly record struct LogExtent(long Begin, long End, long Fuzzy, long Hot, long ChainsEnd)
+internal readonly record struct LogExtent(long Begin, long End, long Fuzzy, long Hot)
 {
-    /// <summary>An older version can open these files.</summary>
-    public bool HasChains => ChainsEnd == HashChains.Endless;
-
     /// <exception cref="CheckpointDamagedException">That cannot be.</exception>
     public static LogExtent Of(string path, CheckpointFile checkpoint)
     {
@@ -21,7 +17,7 @@ internal readonly record struct LogExtent(long Begin, long End, long Fuzzy, long
             HybridLogRecoveryInfo info = FasterCommits.Parse(checkpoint.Log);
             (long begin, long end) = (info.beginAddress, info.finalLogicalAddress);
             long hot = Math.Min(info.headAddress, end - 1) / checkpoint.PageBytes * checkpoint.PageBytes;
-            LogExtent extent = new(begin, end, info.startLogicalAddress, Math.Max(begin, hot), checkpoint.ChainsEnd);
+            LogExtent extent = new(begin, end, info.startLogicalAddress, Math.Max(begin, hot));
             return begin < 0 || end < begin || extent.Fuzzy > end || begin % 8 != 0 || end % 8 != 0
                 ? throw new FormatException($"{extent}")
                 : extent;

@@ -56,13 +56,7 @@ internal sealed class RecordCheckpoints(
     public Action? Ended { get; set; }
 
     /// <summary>The applier's thread, between two entries. False: one is under way.</summary>
-    public bool Begin(
-        RecordSession writer,
-        long begin,
-        long chainsEnd,
-        Func<StoredState> state,
-        Action<Exception?> completed
-    )
+    public bool Begin(RecordSession writer, long begin, Func<StoredState> state, Action<Exception?> completed)
     {
         if (Interlocked.Exchange(ref underWay, 1) != 0)
         {
@@ -79,7 +73,7 @@ internal sealed class RecordCheckpoints(
         if (!Raft.Diagnostics.Mutations.On("S-skip-fence"))
 #endif
             Fence(writer, version);
-        thread.Post(() => Finish(version, () => Write(commits.Take(token, begin), chainsEnd, state), completed));
+        thread.Post(() => Finish(version, () => Write(commits.Take(token, begin), state), completed));
         return true;
     }
 
@@ -144,13 +138,13 @@ internal sealed class RecordCheckpoints(
     private static bool IsCut(SystemState state, long version) =>
         state.Version > version && state.Phase is Phase.WAIT_FLUSH or Phase.PERSISTENCE_CALLBACK or Phase.REST;
 
-    private void Write(byte[] log, long chainsEnd, Func<StoredState> state)
+    private void Write(byte[] log, Func<StoredState> state)
     {
         device.Files.Flush();
 
         // Whatever a write reported to FASTER, only now it is known that all of them reached the disk.
         errors.ThrowIfAny();
-        Durable = LogExtent.Of(device.FileName, target.Write(state(), log, chainsEnd, device));
+        Durable = LogExtent.Of(device.FileName, target.Write(state(), log, device));
     }
 
     private void Finish(long version, Action write, Action<Exception?> completed)

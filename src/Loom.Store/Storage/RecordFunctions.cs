@@ -14,9 +14,7 @@ namespace Loom.Store.Storage;
 
 /// <summary>What FASTER calls while it appends. Never throws: a session goes on only when its callback returns.</summary>
 /// <param name="memory">Learns where FASTER's pages are.</param>
-/// <param name="chains">Whether records link to others.</param>
-internal sealed class RecordFunctions(MemoryPages memory, HashChains chains)
-    : FunctionsBase<StoredKey, SpanByte, uint, long, int>
+internal sealed class RecordFunctions(MemoryPages memory) : FunctionsBase<StoredKey, SpanByte, uint, long, int>
 {
     /// <summary>Writes the checksum and the record, and tells the record's address.</summary>
     /// <remarks>
@@ -39,11 +37,9 @@ internal sealed class RecordFunctions(MemoryPages memory, HashChains chains)
         );
 
         byte* logged = (byte*)Unsafe.AsPointer(ref target) - LoggedRecord.SizeOffset;
-        if (!chains.AreKept)
-        {
-            ((RecordInfo*)logged)->PreviousAddress = 0;
-        }
 
+        // FASTER would link each record to the one before, and follow these links at each append.
+        ((RecordInfo*)logged)->PreviousAddress = 0;
         address = info.Address;
         memory.Locate(address, (nint)logged);
         return true;

@@ -22,7 +22,7 @@ internal sealed class RecordLoad(string directory, CheckpointFile checkpoint, Lo
     {
         try
         {
-            return Run(rebuild(), usesHints: !extent.HasChains);
+            return Run(rebuild(), usesHints: true);
         }
         catch (LoomException e) when (hasUsedHints && e.Code == LoomErrorCode.Corruption)
         {

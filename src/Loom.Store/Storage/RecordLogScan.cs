@@ -5,13 +5,13 @@ using Microsoft.Win32.SafeHandles;
 namespace Loom.Store.Storage;
 
 /// <summary>
-/// Reads record files and checks everything in them that FASTER would believe: headers, lengths, checksums, and where
-/// the chains of its hash table lead. FASTER is given only what has passed. One thread.
+/// Reads record files and checks everything in them that FASTER would believe: headers, lengths, checksums, and that
+/// no record links to another. FASTER is given only what has passed. One thread.
 /// </summary>
 /// <remarks>
 /// A record in the files, all multiples of 8 bytes:
 /// <code>
-/// offset 0  FASTER's word: previous record of the same hash chain, or 0 (48 bits), flags
+/// offset 0  FASTER's word: 48 bits of zeros, flags
 ///        8  main i64
 ///        16 sub i32, zero i32
 ///        24 length i32 of what follows
@@ -23,17 +23,12 @@ namespace Loom.Store.Storage;
 internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes)
 {
     private const int HeaderBytes = 28;
-    private const ulong Previous = (1UL << 48) - 1;
     private const ulong Valid = 1UL << 56;
     private const ulong InNewVersion = 1UL << 61;
 
     // Dirty and modified are FASTER's own notes without meaning here; any other flag is none that a record of ours has.
-    private const ulong Known = Previous | Valid | InNewVersion | (1UL << 59) | (1UL << 62);
+    private const ulong Known = Valid | InNewVersion | (1UL << 59) | (1UL << 62);
 
-    // The records of each page. Small arrays: one list of all would be copied again and again while it grows.
-    private readonly List<Start[]> pages = [];
-    private readonly List<Start> starts = [];
-    private readonly List<(long From, long To, uint Chain)> links = [];
     private byte[] buffer = [];
     private LogExtent extent;
 
@@ -52,7 +47,7 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
         rebuild.Finish();
     }
 
-    /// <summary>Shows the records between two addresses of a checkpoint: all of them, if it has chains.</summary>
+    /// <summary>Shows the records between two addresses of a checkpoint.</summary>
     /// <exception cref="CheckpointDamagedException">The files are damaged; names the file and the place.</exception>
     public void Run(LogExtent of, long from, long until, RecordVisitor visit)
     {
@@ -65,16 +60,8 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
             Span<byte> page = buffer.AsSpan(0, (int)(pageEnd - at));
             Read(at, page);
             ScanPage(at, page, pageEnd == extent.End, visit);
-            if (extent.HasChains)
-            {
-                pages.Add([.. starts]);
-                starts.Clear();
-            }
-
             at = pageEnd;
         }
-
-        CheckLinks();
     }
 
     private void ScanPage(long address, ReadOnlySpan<byte> page, bool isLast, RecordVisitor visit)
@@ -113,7 +100,7 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
             || size > FasterRecordStore.MaxRecordBytes + LoggedRecord.ChecksumBytes
         )
         {
-            throw Damaged(address, $"there is no record header (flags {word >> 48:x4}, {size} bytes)");
+            throw Damaged(address, $"there is no record header (word {word:x16}, {size} bytes)");
         }
 
         int length = (HeaderBytes + size + 7) & ~7;
@@ -126,7 +113,6 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
             throw Damaged(address, $"the record {key.Main}.{key.Sub} of {size} bytes does not fit");
         }
 
-        NoteChain(address, (long)(word & Previous), key);
         if (IsRecovered(address, word))
         {
             ReadOnlySpan<byte> record = bytes[(HeaderBytes + LoggedRecord.ChecksumBytes)..(HeaderBytes + size)];
@@ -148,52 +134,6 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
     private bool IsRecovered(long address, ulong word) =>
         (word & Valid) != 0 && (address < extent.Fuzzy || (word & InNewVersion) == 0);
 
-    private void NoteChain(long address, long previous, RecordKey key)
-    {
-        if (!extent.HasChains)
-        {
-            // Older links are followed by no version that opens this checkpoint.
-            if (previous != 0 && address >= extent.ChainsEnd)
-            {
-                throw Damaged(address, $"the record leads on to {previous}");
-            }
-
-            return;
-        }
-
-        ulong hash = HashChains.HashOf(key.Main, key.Sub);
-
-        // What all keys of one chain have in common, whatever the size of the hash table: the tag and the lowest bits.
-        uint chain = (uint)((hash >> 50) << 8) | (uint)(hash & 0xFF);
-        starts.Add(new Start((int)(address % pageBytes), chain));
-        if (previous >= extent.Begin)
-        {
-            links.Add((address, previous, chain));
-        }
-    }
-
-    /// <summary>
-    /// A chain leads back to a record of the same hash; anywhere else FASTER would take arbitrary bytes for a record.
-    /// </summary>
-    private void CheckLinks()
-    {
-        foreach ((long from, long to, uint chain) in links)
-        {
-            if (to >= from || ChainAt(to) != chain)
-            {
-                throw Damaged(from, $"the record leads on to {to}, where none of its chain is");
-            }
-        }
-    }
-
-    /// <summary>Of an address that was scanned. Null: no record begins there.</summary>
-    private uint? ChainAt(long address)
-    {
-        Start[] page = pages[(int)((address / pageBytes) - (extent.Begin / pageBytes))];
-        int found = page.AsSpan().BinarySearch(new Start((int)(address % pageBytes), 0));
-        return found < 0 ? null : page[found].Chain;
-    }
-
     private void Read(long address, Span<byte> target)
     {
         string file = $"{path}.{address / segmentBytes}";
@@ -214,10 +154,4 @@ internal sealed class RecordLogScan(string path, int pageBytes, int segmentBytes
 
     private CheckpointDamagedException Damaged(long address, string what) =>
         new($"{path}.{address / segmentBytes}", address % segmentBytes, what);
-
-    /// <summary>Where a record begins in its page, and which chain it belongs to.</summary>
-    private readonly record struct Start(int Offset, uint Chain) : IComparable<Start>
-    {
-        public int CompareTo(Start other) => Offset.CompareTo(other.Offset);
-    }
 }

@@ -156,7 +156,7 @@ internal sealed class RecordScrub(
     private long? FirstCold(long address)
     {
         long segment = Math.Max(address, addresses.Begin) / device.SegmentBytes;
-        return durable() is { HasChains: false } extent && EndOf(segment) <= extent.Hot ? segment : null;
+        return EndOf(segment) <= durable().Hot ? segment : null;
     }
 
     /// <summary>Reads a file, and compares it with its hints or writes them. False: try again later.</summary>

@@ -4,11 +4,6 @@ namespace Loom.Store.Storage;
 internal sealed record RecordStoreOptions
 {
     /// <summary>
-    /// FASTER's hash index, used only while <see cref="KeepsChains"/>. 16 bytes for each record are comfortable.
-    /// </summary>
-    public long IndexBytes { get; set; } = 32L << 20;
-
-    /// <summary>
     /// The newest records stay in this much memory; older ones are read from the disk (or the page cache). Pages are
     /// allocated when first used and never returned.
     /// </summary>
@@ -40,12 +35,6 @@ internal sealed record RecordStoreOptions
     /// Space that is taken ahead of what is needed: on a full disk it serves what makes space, deletes above all (S6).
     /// </summary>
     public long ReserveBytes { get; set; } = 16L << 20;
-
-    /// <summary>
-    /// Whether this member may still go back to a version that needs <see cref="HashChains"/>. Asked between two batches,
-    /// until it says no.
-    /// </summary>
-    public Func<bool> KeepsChains { get; set; } = static () => false;
 
     /// <summary>Whether no other member has these records. Any thread.</summary>
     public Func<bool> IsAlone { get; set; } = static () => false;

@@ -30,7 +30,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
         clock = new TestClock(start ?? DefaultStart, gate, Pass);
         Time = new ProcessTime(clock);
         Member[] members = [.. datacenters.Select(Voter)];
-        Configuration initial = new(PlacementGoal.Majority, members, []) { FeatureLevel = FeatureLevel.Newest };
+        Configuration initial = new(PlacementGoal.Majority, members, []);
         disks = [.. members.Select(member => new MemberDisk(member, initial))];
         lock (gate)
         {

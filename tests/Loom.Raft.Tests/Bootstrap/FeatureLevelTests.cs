@@ -5,6 +5,7 @@ using NUnit.Framework;
 namespace Loom.Raft.Tests.Bootstrap;
 
 /// <summary>Members of two versions in one cluster, without sockets (0030).</summary>
+[NonParallelizable]
 public sealed class FeatureLevelTests
 {
     private static readonly ProtocolRange Old = new(FeatureLevel.First, FeatureLevel.First);
@@ -23,21 +24,21 @@ public sealed class FeatureLevelTests
     [SetUp]
     public void Form()
     {
+        FeatureLevel.Newest = FeatureLevel.Invented;
         (east, west, south) = (new("east", 1, Three), new("west", 2, Three), new("south", 3, Three));
         FormingMember.Meet(east, west, south);
         west.IsAllUp = true;
     }
 
+    [TearDown]
+    public void ForgetTheLevel() => FeatureLevel.Newest = FeatureLevel.First;
+
     [Test]
     public void The_level_rises_when_the_last_member_can_follow()
     {
         Greet(south, Old);
-        Assert.That(west.Formation.OlderMembers.Single().Advice, Does.StartWith("south speaks version 5"));
         Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
-        Greet(south, Old with { Newest = FeatureLevel.MemberChanges });
-        Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.MemberChanges));
         Greet(south, ProtocolRange.Own);
-        Assert.That(west.Formation.OlderMembers, Is.Empty);
         Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
         west.IsAllUp = false;
         Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First), "it may come back older");
@@ -48,7 +49,6 @@ public sealed class FeatureLevelTests
     {
         Greet(south, Old);
         west.IsAllUp = false;
-        Assert.That(west.Formation.OlderMembers, Is.Empty);
         Assert.That(west.Formation.Improved()!.FeatureLevel, Is.EqualTo(FeatureLevel.First));
     }
 
@@ -73,7 +73,7 @@ public sealed class FeatureLevelTests
         west.Adopt(1, west.Formation.Improved()!);
         HelloResponse response = Greet(south, Old);
         Assert.That(response.Verdict, Is.EqualTo(HelloVerdict.TooOld));
-        Assert.That(response.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 5"));
+        Assert.That(response.Reason, Does.Contain($"uses version {FeatureLevel.Newest}").And.Contain("south speaks 1"));
         Assert.That(response.Self.Current, Is.Null);
     }
 
@@ -90,24 +90,21 @@ public sealed class FeatureLevelTests
     }
 
     [Test]
-    public void A_configuration_of_the_first_level_has_the_old_bytes()
+    public void A_configuration_of_a_higher_level_is_refused()
     {
-        Configuration first = west.Formed!;
-        Assert.That(ConfigurationCodec.Encode(first)[0], Is.EqualTo(1));
-        byte[] raised = ConfigurationCodec.Encode(first with { FeatureLevel = FeatureLevel.Newest });
-        Assert.That(raised[0], Is.EqualTo(2));
-        Assert.That(ConfigurationCodec.Decode(raised).FeatureLevel, Is.EqualTo(FeatureLevel.Newest));
-        raised[1] = FeatureLevel.Newest + 1;
+        byte[] raised = ConfigurationCodec.Encode(west.Formed! with { FeatureLevel = FeatureLevel.Invented });
+        Assert.That(ConfigurationCodec.Decode(raised).FeatureLevel, Is.EqualTo(FeatureLevel.Invented));
+        ForgetTheLevel();
         Assert.That(
             () => ConfigurationCodec.Decode(raised),
             Throws.InstanceOf<InvalidDataException>().With.Message.Contains("install a newer version")
         );
     }
 
-    [TestCase(5, 6, 6)]
-    [TestCase(5, 5, 5)]
-    [TestCase(6, 99, FeatureLevel.Newest)]
-    [TestCase(FeatureLevel.Newest + 1, 99, 0)]
+    [TestCase(1, 1, 1)]
+    [TestCase(1, 2, 2)]
+    [TestCase(2, 99, 2)]
+    [TestCase(5, 9, 0)]
     public void Two_members_speak_the_smaller_of_their_newest_versions(int least, int newest, int common) =>
         Assert.That(ProtocolRange.Own.With(new ProtocolRange(least, newest)), Is.EqualTo(common));
 

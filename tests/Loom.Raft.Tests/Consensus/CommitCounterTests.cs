@@ -54,7 +54,7 @@ internal sealed class CommitCounterTests
         Assert.That(Commit, Is.EqualTo(1));
     }
 
-    /// <summary>A leader of an older version names no counters, and serves reads by its commit index.</summary>
+    /// <summary>A leader that names no counters serves reads by its commit index.</summary>
     [Test]
     public void Nothing_is_counted_or_reported_unless_the_leader_names_counters()
     {

@@ -15,7 +15,7 @@ internal sealed class StalePromiseTests
     [Test]
     public void A_voter_with_a_configuration_that_was_never_committed_is_not_asked_for_a_promise()
     {
-        Configuration off = Clusters.Of(3) with { FeatureLevel = FeatureLevel.Settings };
+        Configuration off = Clusters.Of(3);
         nodes =
         [
             .. off.Members.Select(m => new CoreNode(

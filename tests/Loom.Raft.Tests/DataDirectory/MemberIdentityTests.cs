@@ -17,28 +17,12 @@ internal sealed partial class MemberIdentityTests
         disk.CreateDirectory("m");
         Assert.That(MemberIdentity.Read(disk, "m"), Is.Null);
         Identity.Write(disk, "m");
-        MemberIdentity formed = Identity with { ClusterId = 5, ConfigurationHash = 6 };
+        MemberIdentity formed = Identity with { ClusterId = 5, ConfigurationHash = 6, Origin = 9 };
         Assert.That(MemberIdentity.Read(disk, "m"), Is.EqualTo(Identity));
         formed.Write(disk, "m");
         disk.PowerCut();
         Assert.That(MemberIdentity.Read(disk, "m"), Is.EqualTo(formed));
         Assert.That((Identity.IsFormed, formed.IsFormed), Is.EqualTo((false, true)));
-    }
-
-    /// <summary>Directories of before the origin.</summary>
-    [Test]
-    public void An_identity_of_version_1_is_read_without_an_origin()
-    {
-        SimulatedDisk disk = new(1);
-        disk.CreateDirectory("m");
-        MemberIdentity restored = Identity with { Origin = 9 };
-        restored.Write(disk, "m");
-        Assert.That(MemberIdentity.Read(disk, "m"), Is.EqualTo(restored));
-        byte[] older = disk.ReadAll("m/cluster")[..^8];
-        (older[4], older[6]) = (1, (byte)(older.Length - 12));
-        BitConverter.TryWriteBytes(older.AsSpan(8), Crc32C.OfHeader(older));
-        SmallFile.Replace(disk, "m", "cluster", older);
-        Assert.That(MemberIdentity.Read(disk, "m"), Is.EqualTo(Identity));
     }
 
     [Test]

@@ -66,7 +66,7 @@ public sealed class StartCounterTests
                 .With.Property("Code")
                 .EqualTo(RaftErrorCode.CannotOpen)
                 .And.Message.Contains(
-                    "m/starts has format 1; this version of Loom knows 2. Start the version of Loom that wrote it"
+                    "m/starts has format 1 and this version of Loom reads only 2, so nothing was changed: start the version that wrote it"
                 )
         );
     }

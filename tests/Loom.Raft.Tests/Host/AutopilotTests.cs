@@ -19,7 +19,6 @@ public sealed class AutopilotTests
         await using RealCluster cluster = Create(TimeSpan.FromSeconds(1));
         await cluster.StartAllAsync();
         string leader = await cluster.LeaderAsync();
-        Assert.That(() => cluster[leader].Status.FeatureLevel, Is.AtLeast(FeatureLevel.StandIns).After(60_000, 10));
         Assert.That(() => cluster[leader].Status.IsAutopilotIdle, Is.True.After(60_000, 10));
         string[] followers = [.. cluster.List.Take(3).Select(m => m.Name).Where(name => name != leader)];
         (string lost, string next) = (followers[0], followers[1]);

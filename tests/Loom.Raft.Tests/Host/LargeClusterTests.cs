@@ -7,7 +7,7 @@ using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
 
-/// <summary>E11: no configuration grows beyond its limits, and one that an earlier version let grow ends nothing.</summary>
+/// <summary>E11: no configuration grows beyond its limits.</summary>
 public sealed class LargeClusterTests
 {
     [Test]
@@ -77,18 +77,6 @@ public sealed class LargeClusterTests
             JointConsensus.Towards(current, VoteMove.Of(current, [], [standby]).Wanted) is not null,
             Is.EqualTo(isMade)
         );
-    }
-
-    /// <summary>To try every loss of 61 voters would never end.</summary>
-    [Test]
-    public void A_configuration_that_is_too_large_already_has_a_status_and_can_shrink()
-    {
-        Configuration old = Cluster(voters: 61, standbys: 3);
-        StatusBoard board = new(new MemberId(1), old);
-        board.Publish(new RaftNodeStatus { ClusterId = 1, Leader = new MemberId(1) }, old);
-        Assert.That(board.Status.Placement, Is.EqualTo("You can lose any one datacenter plus nine more nodes."));
-        Configuration smaller = Plan(old, MemberStep.Remove(new MemberId(2))).Wanted!;
-        Assert.That(JointConsensus.Towards(old, smaller), Is.Not.Null);
     }
 
     private static Member Named(RaftNode node, string name) => node.Configuration.Members.First(m => m.Name == name);

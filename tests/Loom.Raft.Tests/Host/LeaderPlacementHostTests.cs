@@ -36,7 +36,6 @@ public sealed class LeaderPlacementHostTests
         cluster.Change = o => o.PreferredDatacenters = ["dc-south"];
         await cluster.StartAllAsync();
         CancellationToken limit = RealCluster.Soon();
-        await cluster["east"].WaitAsync(status => status.FeatureLevel >= FeatureLevel.Settings, limit);
         while (await cluster.LeaderAsync() != "south")
         {
             await Task.Delay(20, limit);

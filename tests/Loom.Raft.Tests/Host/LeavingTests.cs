@@ -122,16 +122,11 @@ public sealed class LeavingTests
             .. names.Select(name => ($"{name}@{name[..^1]}", name[^1] == '1' ? MemberRole.Voter : MemberRole.Standby)),
         ]);
 
-    /// <summary>The standby has been heard, and the cluster has settings.</summary>
+    /// <summary>The standby has been heard.</summary>
     private static async Task StartWithStandbyAsync(RealCluster cluster)
     {
         await cluster.StartAllAsync();
-        await Wait.UntilAsync(() =>
-            cluster.Nodes.All(node =>
-                node.Status.FeatureLevel >= FeatureLevel.Settings
-                && node.Configuration.Members.All(m => m.Incarnation != 0)
-            )
-        );
+        await Wait.UntilAsync(() => cluster.Nodes.All(node => node.Configuration.Members.All(m => m.Incarnation != 0)));
     }
 
     /// <summary>It hears of it at its start, or a moment later if the others were slow to respond.</summary>

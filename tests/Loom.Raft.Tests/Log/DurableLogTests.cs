@@ -1,4 +1,3 @@
-using System.IO.Compression;
 using CsCheck;
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
@@ -507,52 +506,6 @@ internal sealed class DurableLogTests
         }
 
         Assert.That(former && anew, "both were seen");
-    }
-
-    /// <summary>
-    /// Segments written before there were snapshots (Formats/segments-1.zip): 40 entries, a vote in term 3, a
-    /// configuration at 1.
-    /// </summary>
-    [Test]
-    public void A_log_of_format_1_is_read_and_goes_on_in_the_present_format()
-    {
-        SimulatedDisk disk = new(1);
-        disk.CreateDirectory(Directory);
-        using (
-            ZipArchive zip = ZipFile.OpenRead(
-                Path.Combine(TestContext.CurrentContext.TestDirectory, "Log", "Formats", "segments-1.zip")
-            )
-        )
-        {
-            foreach (ZipArchiveEntry entry in zip.Entries)
-            {
-                using IFile file = disk.Open($"{Directory}/{entry.Name}", create: true);
-                using MemoryStream bytes = new();
-                using Stream stream = entry.Open();
-                stream.CopyTo(bytes);
-                file.Write(0, bytes.ToArray());
-                file.Flush();
-            }
-        }
-
-        disk.FlushDirectory(Directory);
-        for (ulong life = 1; life <= 3; life++)
-        {
-            RecoveredLog opened = LogDirectory.Open(disk, Directory, Identity, life, Small);
-            long last = 39 + (long)life;
-            Assert.That(
-                (opened.Log.LastIndex, opened.HardState, opened.LastClusterTime),
-                Is.EqualTo((last, new HardState(3, new MemberId(0xB2)), last * 10))
-            );
-            Assert.That(opened.Configurations.Select(c => c.Index), Is.EqualTo(new long[] { 0, 1 }));
-            Assert.That(
-                opened.Log.Read(1, 40, long.MaxValue / 2).Select(e => (int)e.Body.Span[0]).Skip(1),
-                Is.EqualTo(Enumerable.Range(2, 39))
-            );
-            opened.Log.Append([Make(last + 1, term: 3)]);
-            Drain(opened.Log);
-            opened.Log.Dispose();
-        }
     }
 
     [Test]

@@ -10,7 +10,7 @@ namespace Loom.Raft.Tests.Observers;
 /// <summary>O7, with a level that no build has yet.</summary>
 internal sealed class ObserverLevelTests
 {
-    private const int Next = FeatureLevel.Newest + 1;
+    private const int Next = FeatureLevel.Invented;
     private const long Later = 10_000_000_000;
 
     private static readonly Configuration Current = new(
@@ -18,9 +18,7 @@ internal sealed class ObserverLevelTests
         [new Member(new MemberId(1), 1, "a", "", MemberRole.Voter, [], [])],
         []
     )
-    {
-        FeatureLevel = FeatureLevel.Newest,
-    };
+    { };
 
     private static readonly Configuration Better = Current with { FeatureLevel = Next };
 

@@ -136,7 +136,7 @@ public sealed class ApplierTests
     [Test]
     public void An_entry_of_an_unknown_kind_or_out_of_order_stops_the_replica()
     {
-        Add(EntryKind.FeatureLevel, []);
+        Add((EntryKind)15, []);
         Assert.Throws<RaftException>(() => New().Applier.ApplyBatch(new ApplyWork(log, [])));
         log[0] = log[0] with { Index = 2, Kind = EntryKind.NoOp };
         Assert.Throws<InvalidOperationException>(() => New().Applier.ApplyBatch(new ApplyWork(log, [])));

@@ -30,11 +30,7 @@ public sealed class AwaitedHolderTests
         cluster.Settle(leader);
         (history, slowHolders) = (new(leader.Id, Core, leader.Log), new(Core, log = new LinesLog()));
         ConfigurationAt basis = Core.Configurations[^1];
-        Configuration next = basis.Configuration with
-        {
-            FeatureLevel = FeatureLevel.Settings,
-            ReadLeaseDuration = TimeSpan.FromSeconds(1),
-        };
+        Configuration next = basis.Configuration with { ReadLeaseDuration = TimeSpan.FromSeconds(1) };
         leader.Handle(new ConfigurationRequested(basis, next));
         Until(() => near.Replica.Lease.Take() is not null && far.Replica.Lease.Take() is not null);
     }

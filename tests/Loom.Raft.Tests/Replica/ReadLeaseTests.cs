@@ -306,11 +306,7 @@ public sealed class ReadLeaseTests
     private void SetDuration(long milliseconds)
     {
         ConfigurationAt basis = leader.Replica.Core.Configurations[^1];
-        Configuration next = basis.Configuration with
-        {
-            FeatureLevel = FeatureLevel.Settings,
-            ReadLeaseDuration = TimeSpan.FromMilliseconds(milliseconds),
-        };
+        Configuration next = basis.Configuration with { ReadLeaseDuration = TimeSpan.FromMilliseconds(milliseconds) };
         leader.Handle(new ConfigurationRequested(basis, next));
         cluster.Until(() => leader.Replica.Core.Commit >= leader.Replica.Core.Configurations[^1].Index);
     }

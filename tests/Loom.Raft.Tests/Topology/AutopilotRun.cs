@@ -26,11 +26,10 @@ internal sealed class AutopilotRun
     /// <param name="initial">The members. The first one leads.</param>
     /// <param name="timeout">Seconds until a silent voter gives its vote away.</param>
     /// <param name="gap">Seconds until a silent member is taken for away.</param>
-    /// <param name="level">The feature level of the cluster.</param>
-    public AutopilotRun(Configuration initial, int timeout = 30, int gap = 1, int level = FeatureLevel.Newest)
+    public AutopilotRun(Configuration initial, int timeout = 30, int gap = 1)
     {
         this.gap = gap * Second;
-        Current = initial with { FeatureLevel = level };
+        Current = initial;
         peers = new(
             initial.Members.ToDictionary(
                 m => m.Id,

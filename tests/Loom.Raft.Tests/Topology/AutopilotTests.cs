@@ -46,15 +46,11 @@ public sealed class AutopilotTests
         Assert.That(PlacementProof.Of(run.Current).AnyDatacenters, Is.EqualTo(1), "from the moment of the return");
     }
 
-    [TestCase("east ~east west south ~south", FeatureLevel.Newest, TestName = "Only one datacenter has a standby left")]
-    [TestCase(
-        "east ~east west south ~south ~west",
-        FeatureLevel.MemberChanges,
-        TestName = "Older members know no stand-ins"
-    )]
-    public void No_vote_moves_where_a_datacenter_would_get_a_majority(string members, int level)
+    /// <summary>Only one datacenter has a standby left.</summary>
+    [Test]
+    public void No_vote_moves_where_a_datacenter_would_get_a_majority()
     {
-        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, members), level: level);
+        run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, "east ~east west south ~south"));
         run.Away(4, 5);
         run.Pass(600);
         Assert.That(run.Changes, Is.Zero);
@@ -83,7 +79,7 @@ public sealed class AutopilotTests
         Assert.That(run.Voters, Is.EqualTo("1 3 6"));
     }
 
-    /// <summary>An earlier version has moved the vote of south to east.</summary>
+    /// <summary>The vote of south is in east.</summary>
     [Test]
     public void A_datacenter_without_a_vote_gets_one_after_30_s_through_any_member([Values(5UL, 6UL)] ulong back)
     {
@@ -146,7 +142,7 @@ public sealed class AutopilotTests
     /// <summary>More votes would let more be lost, but each write would need more disks.</summary>
     [TestCase(PlacementGoal.Majority)]
     [TestCase(PlacementGoal.TwoDatacenters)]
-    public void Votes_that_older_members_have_moved_come_back_and_keep_their_number(PlacementGoal goal)
+    public void Votes_that_moved_without_a_mark_come_back_and_keep_their_number(PlacementGoal goal)
     {
         for (int datacenters = 2; datacenters <= 7; datacenters++)
         {
@@ -304,12 +300,11 @@ public sealed class AutopilotTests
 
     /// <summary>
     /// Members come and go at random, leaders too. <see cref="AutopilotRun"/> checks each change. Afterwards votes stop
-    /// moving, and once all members are back, each has its role again. Where the members are too old to mark stand-ins, as much may
-    /// be lost as at first.
+    /// moving, and once all members are back, each has its role again.
     /// </summary>
     [Test]
     [Category(Tier.Slow)]
-    public void It_comes_to_rest_whatever_comes_and_goes([Values] bool knowsStandIns)
+    public void It_comes_to_rest_whatever_comes_and_goes()
     {
         int changes = 0;
         int seeds = TestRun.IsThorough ? 160 : 16;
@@ -317,7 +312,7 @@ public sealed class AutopilotTests
         {
             Random random = new(seed);
             Configuration initial = Draw(random);
-            run = new AutopilotRun(initial, level: knowsStandIns ? FeatureLevel.StandIns : FeatureLevel.First);
+            run = new AutopilotRun(initial);
             string first = run.Roles;
             for (int i = 0; i < 30; i++)
             {
@@ -329,11 +324,7 @@ public sealed class AutopilotTests
             RequireRest($"{last}, some are away");
             run.Back([.. initial.Members.Select(m => m.Id.Value)]);
             RequireRest($"{last}, all are back");
-            if (knowsStandIns)
-            {
-                Assert.That(run.Roles, Is.EqualTo(first), last);
-            }
-
+            Assert.That(run.Roles, Is.EqualTo(first), last);
             Assert.That(run.Current.Members.Select(m => m.Role), Has.None.EqualTo(MemberRole.Suspended), last);
             Assert.That(
                 PlacementProof.Of(run.Current).ToleratesLessThan(PlacementProof.Of(initial)),

@@ -36,11 +36,10 @@ public sealed class DeadStandbysTests
         Assert.That((run.Changes, run.Current.Settings.Count), Is.EqualTo((2, 0)));
     }
 
-    [TestCase(FeatureLevel.Newest, 5)]
-    [TestCase(FeatureLevel.StandIns, 6, TestName = "Without settings each leader counts anew")]
-    public void The_time_goes_on_from_leader_to_leader(int level, int left)
+    [Test]
+    public void The_time_goes_on_from_leader_to_leader()
     {
-        Form(Usual, level);
+        Form(Usual);
         run.Away(4);
         foreach (ulong leader in (ulong[])[3, 5, 1])
         {
@@ -52,8 +51,6 @@ public sealed class DeadStandbysTests
         Pass(4);
         Assert.That(run.Current.Members, Has.Count.EqualTo(6), "a new leader looks for five minutes itself");
         Pass(2);
-        Assert.That(run.Current.Members, Has.Count.EqualTo(left));
-        Pass(56);
         Assert.That(run.Current.Members, Has.Count.EqualTo(5));
     }
 
@@ -178,11 +175,9 @@ public sealed class DeadStandbysTests
         Assert.That((run.Roles, run.Current.Settings.Count), Is.EqualTo(("east west south", 0)));
     }
 
-    private void Form(string members, int level = FeatureLevel.Newest) =>
-        Form(Placements.Of(PlacementGoal.Majority, members), level);
+    private void Form(string members) => Form(Placements.Of(PlacementGoal.Majority, members));
 
-    private void Form(Configuration members, int level = FeatureLevel.Newest) =>
-        run = new AutopilotRun(members, level: level) { RemovalDelay = 3600 };
+    private void Form(Configuration members) => run = new AutopilotRun(members) { RemovalDelay = 3600 };
 
     private void Pass(int minutes) => run.Pass(60 * minutes, looksEachMinute: 1);
 }

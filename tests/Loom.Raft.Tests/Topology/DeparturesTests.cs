@@ -101,8 +101,7 @@ public sealed class DeparturesTests
         Assert.That(Roles(), Is.EqualTo("Voter Voter Standby Standby Voter"));
     }
 
-    private void Form(string members) =>
-        current = Placements.Of(PlacementGoal.Majority, members) with { FeatureLevel = FeatureLevel.Newest };
+    private void Form(string members) => current = Placements.Of(PlacementGoal.Majority, members);
 
     /// <summary>Makes each move that the leader proposes.</summary>
     private List<string> Leave(params ulong[] ids)

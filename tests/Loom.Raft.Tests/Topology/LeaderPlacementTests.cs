@@ -141,7 +141,7 @@ public sealed class LeaderPlacementTests
 
     [TestCase(0b011UL, TestName = "no voter hears it: it is down")]
     [TestCase(0b110UL, TestName = "a voter that does not hear this leader is no better")]
-    [TestCase(0b000UL, TestName = "a voter of an older version does not say what it hears")]
+    [TestCase(0b000UL, TestName = "a voter has not yet reported what it hears")]
     public void A_leader_that_has_lost_a_member_stays(ulong hears)
     {
         LeaderPlacement placement = new([], 60 * Second, members);

@@ -77,10 +77,7 @@ public sealed class QuorumSpreadTests
     [Test]
     public void A_stand_in_is_still_one_when_the_configuration_is_read_again()
     {
-        Configuration six = Placements.Of(PlacementGoal.Majority, "a b c ~a ~b") with
-        {
-            FeatureLevel = FeatureLevel.StandIns,
-        };
+        Configuration six = Placements.Of(PlacementGoal.Majority, "a b c ~a ~b") with { };
         Configuration lent = VoteMove.Of(six, [], [six.Members[3], six.Members[4]]).Wanted;
         Assert.That(
             ConfigurationCodec.Decode(ConfigurationCodec.Encode(lent)).Members.Select(m => (m.Role, m.IsStandIn)),

@@ -54,16 +54,13 @@ public sealed class SettingPlanTests
     }
 
     [Test]
-    public void The_goal_changes_neither_with_the_voters_nor_beside_older_members()
+    public void The_goal_does_not_change_with_the_voters()
     {
         Configuration current = Of("abc", Majority);
-        Configuration old = current with { FeatureLevel = FeatureLevel.StandIns };
         Assert.That(
             JointConsensus.Towards(current, current with { Goal = Two, Members = [.. current.Members.Take(2)] }),
             Is.Null
         );
-        Assert.That(JointConsensus.Towards(old, old with { Goal = Two }), Is.Null);
-        Assert.That(SettingPlan.Apply(old, "quota", "1GiB").Refusal, Is.EqualTo(MembershipRefusal.OldMember));
     }
 
     [Test]
@@ -84,7 +81,5 @@ public sealed class SettingPlanTests
 
     private static Configuration Of(string voters, PlacementGoal goal) =>
         Clusters.Of(voters.Length, 0, goal, [.. voters.Select(place => $"{char.ToLowerInvariant(place)}")]) with
-        {
-            FeatureLevel = FeatureLevel.Settings,
-        };
+        { };
 }

@@ -16,11 +16,6 @@ public sealed class ChannelTests
     private static readonly MemberId East = new(1);
     private static readonly MemberId West = new(2);
 
-    /// <summary>The text is on the wire, and members of other versions compare it.</summary>
-    [Test]
-    public void The_refusal_of_an_unknown_channel_keeps_its_words() =>
-        Assert.That(ChannelHandshake.UnknownChannel((ChannelKind)9), Is.EqualTo("lane 9 is not known here"));
-
     [Test]
     public void Messages_arrive_in_order_and_a_long_append_lets_heartbeats_pass()
     {

@@ -27,12 +27,6 @@ public sealed partial class WordsTests
             string source = File.ReadAllText(Path.Combine(TestRun.Repository, file));
             foreach (Literal literal in StringLiterals.Of(source))
             {
-                // This text is on the wire, and older members compare it.
-                if (literal.Statement.Contains("string UnknownChannel(", StringComparison.Ordinal))
-                {
-                    continue;
-                }
-
                 bool isForEngineers =
                     literal.Statement.Contains("Debug.Assert(", StringComparison.Ordinal)
                     || literal.Statement.Contains("Mutations.", StringComparison.Ordinal);

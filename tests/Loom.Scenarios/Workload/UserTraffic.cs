@@ -23,7 +23,7 @@ internal sealed class UserTraffic
     private readonly SemaphoreSlim turn = new(1);
     private readonly Task running;
     private MemberProcess through;
-    private (string Text, DateTime Given) token;
+    private string? token;
     private volatile bool stopping;
 
     private UserTraffic(ProcessCluster cluster)
@@ -48,33 +48,9 @@ internal sealed class UserTraffic
     public async Task UseAsync(MemberProcess member)
     {
         await turn.WaitAsync();
-        (through, token) = (member, default);
+        (through, token) = (member, null);
         turn.Release();
     }
-
-    /// <summary>Makes another call between two writes.</summary>
-    public Task<T> CallAsync<T>(Func<MemberProcess, Metadata, DateTime, AsyncUnaryCall<T>> call) =>
-        CallAsync(() => TryAsync(call));
-
-    private async Task<T> CallAsync<T>(Func<Task<T>> act)
-    {
-        await turn.WaitAsync();
-        try
-        {
-            return await act();
-        }
-        finally
-        {
-            turn.Release();
-        }
-    }
-
-    /// <summary>Returns when a write with a token of this age has succeeded.</summary>
-    public Task WriteWithTokenOfAsync(TimeSpan age) =>
-        cluster.UntilAsync(
-            () => CallAsync(async () => await TryAsync(Put) is not null && DateTime.UtcNow - token.Given >= age),
-            $"no token lives for {age} on {through.Name}"
-        );
 
     public Task StopAsync()
     {
@@ -92,20 +68,20 @@ internal sealed class UserTraffic
         DateTime deadline = DateTime.UtcNow + Timeout;
         while (true)
         {
-            if (token.Text is null)
+            if (token is null)
             {
                 AuthenticateRequest login = new() { Name = User, Password = Password };
                 AuthenticateResponse given = await through.Auth().AuthenticateAsync(login, deadline: deadline);
-                token = (given.Token, DateTime.UtcNow);
+                token = given.Token;
             }
 
             try
             {
-                return await call(through, new Metadata { { "token", token.Text } }, deadline);
+                return await call(through, new Metadata { { "token", token } }, deadline);
             }
             catch (RpcException exception) when (exception.StatusCode == StatusCode.Unauthenticated)
             {
-                token = default;
+                token = null;
             }
         }
     }
@@ -114,15 +90,20 @@ internal sealed class UserTraffic
     {
         while (!stopping)
         {
+            await turn.WaitAsync();
             try
             {
-                _ = await CallAsync(Put);
+                _ = await TryAsync(Put);
                 Written++;
             }
             catch (RpcException exception)
             {
                 Failures.Add($"{through.Name}: {exception.Status}");
                 await Task.Delay(100);
+            }
+            finally
+            {
+                turn.Release();
             }
         }
     }

@@ -90,6 +90,5 @@ internal sealed class VerifyCommandTests
         );
     }
 
-    private ValueTask<LoomStore> OpenAsync() =>
-        LoomStore.OpenAsync(new LoomOptions { DataDirectory = data, RecordIndexBytes = 1 << 20 });
+    private ValueTask<LoomStore> OpenAsync() => LoomStore.OpenAsync(new LoomOptions { DataDirectory = data });
 }

@@ -249,22 +249,6 @@ internal sealed class SettingSourcesTests
             Is.EqualTo(new[] { $"{variable} is not a setting of loom serve and is ignored" })
         );
 
-    [TestCase("autopilot-patience", "autopilot-failover-delay", "7s")]
-    [TestCase("answer-memory-bytes", "response-memory-bytes", "2000000")]
-    [TestCase("enable-page", "enable-dashboard", "false")]
-    public void The_former_name_of_a_setting_works_with_a_warning(string former, string today, string value)
-    {
-        string variable = "LOOM_" + former.Replace('-', '_').ToUpperInvariant();
-        SettingSources[] all =
-        [
-            Read([$"--{former}={value}"]),
-            Read([], new Dictionary<string, string> { [variable] = value }),
-            Read(["--config-file", "c"], null, $"{former}: {value}"),
-        ];
-        Assert.That(all.Select(sources => sources.Text(today)), Is.All.EqualTo(value));
-        Assert.That(all.Select(sources => sources.Warnings.Single()), Is.All.EndsWith($"is now named {today}"));
-    }
-
     /// <summary>Images of etcd set variables of their own, and the client commands have theirs.</summary>
     [Test]
     public void A_variable_that_others_use_does_not_end_the_start()

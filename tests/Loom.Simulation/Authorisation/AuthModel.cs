@@ -149,7 +149,7 @@ internal sealed class AuthModel : IDisposable
                 enabled = one.Enables;
                 break;
             case LeaseGrantCommand grant:
-                owners[grant.Id] = grant.IsOwned ? grant.Caller!.User : null;
+                owners[grant.Id] = grant.Caller is { IsAnonymous: false } owner ? owner.User : null;
                 break;
             case LeaseRevokeCommand revoke:
                 owners.Remove(revoke.Id);
@@ -310,11 +310,7 @@ internal sealed class AuthModel : IDisposable
                 Caller = caller,
             },
             < 50 => new TransactionCommand(Transaction(2)) { Caller = caller },
-            < 55 => new LeaseGrantCommand(1 + random.Below(3), 1000)
-            {
-                Caller = caller,
-                IsOwned = caller is { IsAnonymous: false } && random.Below(4) != 0,
-            },
+            < 55 => new LeaseGrantCommand(1 + random.Below(3), 1000) { Caller = caller },
             < 58 => new LeaseRevokeCommand(1 + random.Below(3)) { Caller = caller },
             < 63 => new LeaseRenewCommand([1, 2, 3]) { Caller = caller },
             < 65 => new CompactCommand(1) { Caller = caller },

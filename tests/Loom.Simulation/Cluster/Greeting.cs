@@ -105,7 +105,7 @@ internal sealed class Greeting
         }
     }
 
-    /// <summary>What the leader writes down of what it has heard, or null. An old version does not know of levels.</summary>
+    /// <summary>What the leader writes down of what it has heard, or null. An old version knows no higher level.</summary>
     public Configuration? Improved()
     {
         Configuration current = process.Core.Configuration;

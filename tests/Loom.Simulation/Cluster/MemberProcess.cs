@@ -82,7 +82,7 @@ internal sealed class MemberProcess
                 AppendBytes = cluster.Swarm.AppendBytes,
                 MayVote = member.MayVote,
                 SnapshotPinNanoseconds = cluster.Swarm.PinFor,
-                // A leader of an older version names no counters.
+                // Some leaders name no counters.
                 FarRoundTripNanoseconds = member.Setup.IsOld ? long.MaxValue : cluster.Swarm.FarRoundTrip,
                 RequestsConfirmReads = !member.Setup.IsOld && cluster.Swarm.FarRoundTrip != long.MaxValue,
             },

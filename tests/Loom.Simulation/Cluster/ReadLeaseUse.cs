@@ -20,12 +20,7 @@ internal sealed class ReadLeaseUse(SimCluster cluster)
     public Configuration? Next(Configuration now)
     {
         TimeSpan wanted = TimeSpan.FromMilliseconds(duration / Ns.Millisecond);
-        return now.FeatureLevel >= FeatureLevel.Settings && !now.IsJoint && now.ReadLeaseDuration != wanted
-            ? now with
-            {
-                ReadLeaseDuration = wanted,
-            }
-            : null;
+        return !now.IsJoint && now.ReadLeaseDuration != wanted ? now with { ReadLeaseDuration = wanted } : null;
     }
 
     /// <summary>

@@ -192,15 +192,7 @@ internal sealed class SimCluster
             numbers.Add(member.Id, member.Number);
         }
 
-        Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], [])
-        {
-            // In most seeds with an autopilot the members can mark stand-ins. In the others they are older.
-            // Where members change their version, read leases begin once the level has risen.
-            FeatureLevel =
-                Swarm is { ReadLeaseDuration: > 0, MoveEvery: 0 } ? FeatureLevel.Settings
-                : Swarm.FailoverDelay > 0 && seed % 50 != 39 ? FeatureLevel.StandIns
-                : FeatureLevel.First,
-        };
+        Initial = new Configuration(Swarm.Goal, [.. Members.Where(m => !m.Place.IsSpare).Select(EntryOf)], []);
         Checker.Membership = new MembershipChecker(Initial);
         Checker.Datacenters = new DatacenterChecker(Initial);
         Leases = new LeaseTraffic(this, random.Split("leases"));

@@ -12,7 +12,6 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
     public async Task A_backup_and_a_change_of_members_name_their_user()
     {
         await using LoomStore store = await OpenAsync();
-        await Wait.UntilAsync(() => store.Status.Raft.FeatureLevel == store.Status.Raft.ProtocolVersion);
         await Users.EnableAsync(store);
         ILoomStore root = store.As(LoomIdentity.OfUser("root"));
         AssertRefused(

@@ -30,7 +30,6 @@ internal abstract class BackupFolderTest
         new()
         {
             DataDirectory = Path.Combine(Root, data),
-            RecordIndexBytes = 1 << 20,
             RecordMemoryBytes = 16 << 20,
             BackupSchedule = schedule,
             BackupDirectory = Folder,

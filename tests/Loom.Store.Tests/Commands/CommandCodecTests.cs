@@ -118,9 +118,7 @@ internal sealed class CommandCodecTests
         Deletes.Select(delete => (Command)new DeleteCommand(delete)),
         Transactions(3).Select(transaction => (Command)new TransactionCommand(transaction)),
         Gen.Long.Select(revision => (Command)new CompactCommand(revision)),
-        Gen.Select(Gen.Long, Gen.Long, Gen.Bool, (id, seconds, owned) =>
-            (Command)new LeaseGrantCommand(id, seconds) { IsOwned = owned }
-        ),
+        Gen.Select(Gen.Long, Gen.Long, (id, seconds) => (Command)new LeaseGrantCommand(id, seconds)),
         Gen.Long.Select(id => (Command)new LeaseRevokeCommand(id)),
         Gen.Long.Array[0, 20].Select(ids => (Command)new LeaseRenewCommand([.. ids.Distinct().Order()])),
         Gen.Select(Gen.Long, Gen.Long.Array[0, 20], (term, ids) =>
@@ -190,10 +188,8 @@ internal sealed class CommandCodecTests
             Is.EqualTo("930105" + "92" + "05" + "3C")
         );
         Assert.That(
-            Convert.ToHexString(
-                CommandWriter.Encode(new LeaseGrantCommand(5, 60) { Caller = new Caller("a", 7), IsOwned = true })
-            ),
-            Is.EqualTo("930215" + "93" + "C40161" + "07" + "92" + "05" + "3C")
+            Convert.ToHexString(CommandWriter.Encode(new LeaseGrantCommand(5, 60) { Caller = new Caller("a", 7) })),
+            Is.EqualTo("930205" + "93" + "C40161" + "07" + "92" + "05" + "3C")
         );
         Assert.That(
             Convert.ToHexString(CommandWriter.Encode(new LeaseRevokeCommand(-1))),
@@ -262,16 +258,6 @@ internal sealed class CommandCodecTests
     }
 
     /// <summary>
-    /// A log of before owners: its grants had callers, and a replay must give the same answers to what came after them.
-    /// </summary>
-    [Test]
-    public void A_grant_of_before_owners_makes_none() =>
-        Assert.That(
-            CommandReader.Decode(Convert.FromHexString("930205" + "93" + "C40161" + "07" + "92" + "05" + "3C")),
-            Is.EqualTo(new LeaseGrantCommand(5, 60) { Caller = new Caller("a", 7) })
-        );
-
-    /// <summary>
     /// A lease that is named twice in one entry could end twice; so many that one entry takes long are refused.
     /// </summary>
     [Test]
@@ -333,26 +319,6 @@ internal sealed class CommandCodecTests
                 ),
                 Is.LessThan(1_000_000)
             );
-        }
-    }
-
-    /// <summary>
-    /// A version that takes 128 at most would refuse the entry, and its state would differ from then on. At a kind that
-    /// it does not know it stops (decision 0062).
-    /// </summary>
-    [TestCase(128, 3)]
-    [TestCase(129, 20)]
-    public void A_transaction_that_older_versions_refuse_has_a_kind_of_its_own(int operations, int kind)
-    {
-        Operation[] puts = [.. Enumerable.Repeat(new PutOperation(new byte[] { 1 }, default), operations - 1)];
-        foreach (
-            Transaction transaction in (Transaction[])
-                [new([], [.. puts, puts[0]], []), new([], [], [new NestedOperation(new([], puts, []))])]
-        )
-        {
-            byte[] payload = CommandWriter.Encode(new TransactionCommand(transaction));
-            Assert.That(payload[2], Is.EqualTo(kind));
-            Assert.That(CommandWriter.Encode(CommandReader.Decode(payload)), Is.EqualTo(payload));
         }
     }
 

@@ -70,16 +70,12 @@ internal sealed partial class EachKindTests
         Assert.That(applied.Index, Is.EqualTo(1));
     }
 
-    /// <summary>Goal: the sample of a command is of each kind that the log may hold, but for variants of two.</summary>
+    /// <summary>Goal: the sample of a command is of each kind that the log may hold.</summary>
     [Test]
     public void Each_kind_in_the_log_has_a_command()
     {
-        CommandKind[] variants = [CommandKind.LargeTransaction, CommandKind.OwnedLeaseGrant];
         Assert.That(
-            Kinds
-                .Of(typeof(Command))
-                .Select(command => CommandWriter.KindOf(CommandWriter.Encode((Command)command)))
-                .Concat(variants),
+            Kinds.Of(typeof(Command)).Select(command => CommandWriter.KindOf(CommandWriter.Encode((Command)command))),
             Is.EquivalentTo(Enum.GetValues<CommandKind>())
         );
         foreach (CommandKind kind in Enum.GetValues<CommandKind>())

@@ -20,10 +20,9 @@ internal sealed class StatusChangesTests
         StatusChanges changes = new(log.CreateLogger("test"), new LoomOptions());
         RaftNodeStatus status = new() { ClusterId = 1 };
         Configuration formed = new(PlacementGoal.Majority, [], []);
-        Configuration raised = formed with { FeatureLevel = FeatureLevel.Settings };
 
         changes.Tick(status, formed);
-        changes.Tick(status, raised.WithSetting("quota", quota)!);
+        changes.Tick(status, formed.WithSetting("quota", quota)!);
 
         Assert.That(log.Lines, Has.Exactly(events).Items.And.All.Contains("The setting quota is now '8GiB'"));
     }

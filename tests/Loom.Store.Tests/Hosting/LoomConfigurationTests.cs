@@ -27,14 +27,6 @@ internal sealed class LoomConfigurationTests
         Assert.That(LoomConfiguration.KeyNames, Is.EquivalentTo(options));
     }
 
-    [TestCase("""{ "Loom": { "AutopilotPatience": "7s" } }""", 7)]
-    [TestCase("""{ "Loom": { "AutopilotPatience": "7s", "AutopilotFailoverDelay": "9s" } }""", 9)]
-    public void The_former_name_of_a_key_works_unless_the_new_one_is_given(string json, int seconds)
-    {
-        LoomOptions options = Bind(json, out string faults);
-        Assert.That((options.AutopilotFailoverDelay, faults), Is.EqualTo((TimeSpan.FromSeconds(seconds), "")));
-    }
-
     /// <summary>The sample of docs/embed/three-servers.md.</summary>
     [Test]
     public void The_documented_section_binds()

@@ -114,7 +114,6 @@ public sealed class ChangeSettingTests
         await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>
             options.QuotaBytes = options.Name == "m0" ? 1 << 30 : 0
         );
-        await Wait.UntilAsync(() => cluster[0].Status.Raft.FeatureLevel >= FeatureLevel.Settings);
         Assert.That(Find(cluster[0], "quota"), Is.EqualTo(("1GiB", false)));
         Assert.That(Find(cluster[1], "quota"), Is.EqualTo(("2GiB", false)));
 
@@ -174,10 +173,7 @@ public sealed class ChangeSettingTests
             Machine = "b",
             Member = members[2].Id,
             KnowsMembers = true,
-            Configuration = new Configuration(goal, members, isJoint ? [.. members.Select(m => m.Id)] : [])
-            {
-                FeatureLevel = FeatureLevel.Settings,
-            },
+            Configuration = new Configuration(goal, members, isJoint ? [.. members.Select(m => m.Id)] : []) { },
         };
         Assert.That(new SurvivingVoters(b1, [b1]).OthersCanCommit, Is.EqualTo(mayLackWrites));
     }
@@ -208,7 +204,6 @@ public sealed class ChangeSettingTests
         options ??= new LoomOptions();
         (options.DataDirectory, options.RequestTimeout) = (Path.Combine(root, "data"), TimeSpan.FromMinutes(1));
         LoomStore store = await LoomStore.OpenAsync(options);
-        await Wait.UntilAsync(() => store.Status.Raft.FeatureLevel >= FeatureLevel.Settings);
         return store;
     }
 }

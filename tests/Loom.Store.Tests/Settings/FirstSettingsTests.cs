@@ -50,7 +50,7 @@ public sealed class FirstSettingsTests
             options.ReadLeases = options.Name != "m1";
             options.AutoCompactionPeriod = options.Name == "m2" ? TimeSpan.Zero : TimeSpan.FromHours(1);
         });
-        await Wait.UntilAsync(() => cluster[0].Status.Configuration.FeatureLevel >= FeatureLevel.Settings);
+        await Wait.UntilAsync(() => cluster[0].Status.Raft.AppliedIndex > 0);
 
         Configuration first = cluster[0].Status.Configuration;
         Assert.That(first.ReadLeaseDuration, Is.EqualTo(TimeSpan.Zero));

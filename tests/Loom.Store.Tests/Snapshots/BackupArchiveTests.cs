@@ -109,11 +109,11 @@ internal sealed class BackupArchiveTests
     public async Task A_newer_version_is_refused_by_name()
     {
         byte[] archive = await SmallAsync();
-        BinaryPrimitives.WriteUInt16LittleEndian(archive.AsSpan(4), 2);
+        BinaryPrimitives.WriteUInt16LittleEndian(archive.AsSpan(4), 3);
         BinaryPrimitives.WriteUInt32LittleEndian(archive.AsSpan(12), Crc32C.Continue(0, archive.AsSpan(0, 12)));
         RaftException exception = RequestError(Sealed(archive))!;
         Assert.That(exception.Code, Is.EqualTo(RaftErrorCode.CannotOpen));
-        Assert.That(exception.Message, Does.Contain("has format 2").And.Contain("knows 1"));
+        Assert.That(exception.Message, Does.Contain("has format 3").And.Contain("reads only 2"));
     }
 
     [Test]

@@ -73,14 +73,17 @@ internal sealed class AlarmTableTests
         Assert.That(decoded.Alarms.All, Is.EqualTo(state.Alarms.All));
         Assert.That(decoded.Leases.InOrder, Is.EqualTo(state.Leases.InOrder));
         const string Leases =
-            "01"
+            "02"
             + "02000000"
+            + "0000"
             + "0400000000000000"
             + "3C00000000000000"
             + "0900000000000000"
+            + "0000"
             + "FFFFFFFFFFFFFFFF"
             + "0500000000000000"
-            + "FFFFFFFFFFFFFF7F";
+            + "FFFFFFFFFFFFFF7F"
+            + "0000";
         Assert.That(
             Convert.ToHexString(state.Encode()),
             Is.EqualTo(
@@ -89,37 +92,11 @@ internal sealed class AlarmTableTests
                     + "0700000000000000"
                     + "0500000000000000"
                     + "17000000"
-                    + "35000000"
+                    + "3B000000"
                     + Alarms
                     + Leases
                     + Nobody
             )
-        );
-        MachineState third = MachineState.Decode(
-            Convert.FromHexString(
-                "03" + "0C00000000000000" + "0700000000000000" + "0500000000000000" + "17000000" + Alarms + Leases
-            )
-        );
-        Assert.That(
-            (third.Alarms.All.Count, third.Leases.Count, third.Auth.IsEnabled, third.Auth.Revision),
-            Is.EqualTo((2, 2, false, 1L)),
-            "format 3 had no users"
-        );
-        MachineState second = MachineState.Decode(
-            Convert.FromHexString("02" + "0C00000000000000" + "0700000000000000" + "0500000000000000" + Alarms)
-        );
-        Assert.That(
-            (second.Revision, second.CompactRevision, second.Epoch, second.Alarms.All.Count, second.Leases.Count),
-            Is.EqualTo((12, 7, 5, 2, 0)),
-            "format 2 had no leases"
-        );
-        MachineState older = MachineState.Decode(
-            Convert.FromHexString("01" + "0C00000000000000" + "0700000000000000" + Alarms)
-        );
-        Assert.That(
-            (older.Revision, older.CompactRevision, older.Epoch, older.Alarms.All.Count),
-            Is.EqualTo((12, 7, 0, 2)),
-            "format 1 had no epoch"
         );
         Assert.That(
             Convert.ToHexString(MachineState.Initial.Encode()),
@@ -129,11 +106,12 @@ internal sealed class AlarmTableTests
                     + "FFFFFFFFFFFFFFFF"
                     + "0000000000000000"
                     + "03000000"
-                    + "05000000"
+                    + "07000000"
                     + "01"
                     + "0000"
-                    + "01"
+                    + "02"
                     + "00000000"
+                    + "0000"
                     + Nobody
             )
         );

@@ -20,11 +20,6 @@ internal sealed class LeaseTableTests
     {
         Assert.That(AllLeases.Decode(Bytes(Some)).InOrder, Is.EqualTo(Some.InOrder));
         Assert.That(AllLeases.Decode(Bytes(Owned)).InOrder, Is.EqualTo(Owned.InOrder));
-        Assert.That(
-            (Bytes(Some)[0], Bytes(Owned)[0]),
-            Is.EqualTo(((byte)1, (byte)2)),
-            "a table without owners is as versions before them wrote it"
-        );
     }
 
     /// <summary>
@@ -85,7 +80,7 @@ internal sealed class LeaseTableTests
         );
         Assert.That(() => AllLeases.Decode([.. good, 0]), Refused(RaftErrorCode.Corruption));
         Assert.That(() => AllLeases.Decode([3, .. good[1..]]), Refused(RaftErrorCode.CannotOpen));
-        Assert.That(() => AllLeases.Decode([1, 255, 255, 255, 255]), Refused(RaftErrorCode.Corruption));
+        Assert.That(() => AllLeases.Decode([2, 255, 255, 255, 255, 0, 0]), Refused(RaftErrorCode.Corruption));
         Assert.That(
             () => AllLeases.Decode(Bytes(new([new(4, 5, 200), new(-3, 5, 200)]))),
             Refused(RaftErrorCode.Corruption),

@@ -21,7 +21,6 @@ internal sealed class CheckpointDirectory : IDisposable
     // Small files and little memory: several segments, and most records cold, after few megabytes.
     public static readonly RecordStoreOptions Small = new()
     {
-        IndexBytes = 1 << 20,
         MemoryBytes = 16 << 20,
         PageBytes = 4 << 20,
         SegmentBytes = 4 << 20,

@@ -11,7 +11,6 @@ public sealed class FasterRecordStoreTests
     // 16 MiB of memory in 4 MiB pages: whatever is older is read from the disk.
     private static readonly RecordStoreOptions Small = new()
     {
-        IndexBytes = 1 << 20,
         MemoryBytes = 16 << 20,
         PageBytes = 4 << 20,
         SegmentBytes = 16 << 20,

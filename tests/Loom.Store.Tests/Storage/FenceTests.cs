@@ -61,7 +61,6 @@ internal sealed class FenceTests
     {
         RecordStoreOptions options = new()
         {
-            IndexBytes = 1 << 20,
             MemoryBytes = 16 << 20,
             PageBytes = 4 << 20,
             SegmentBytes = 4 << 20,

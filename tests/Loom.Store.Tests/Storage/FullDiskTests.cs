@@ -37,7 +37,6 @@ internal sealed class FullDiskTests
     {
         RecordStoreOptions options = new()
         {
-            IndexBytes = 1 << 20,
             MemoryBytes = 16 << 20,
             PageBytes = 4 << 20,
             SegmentBytes = 16 << 20,
@@ -211,7 +210,6 @@ internal sealed class FullDiskTests
     {
         RecordStoreOptions options = new()
         {
-            IndexBytes = 1 << 20,
             MemoryBytes = 16 << 20,
             PageBytes = 4 << 20,
             SegmentBytes = 16 << 20,

@@ -144,7 +144,6 @@ internal sealed class SpaceReclaimRestartTests
         // A close that waited for its timeout would outlast the test.
         RecordStoreOptions options = new()
         {
-            IndexBytes = CheckpointDirectory.Small.IndexBytes,
             MemoryBytes = CheckpointDirectory.Small.MemoryBytes,
             PageBytes = CheckpointDirectory.Small.PageBytes,
             SegmentBytes = CheckpointDirectory.Small.SegmentBytes,

@@ -80,12 +80,7 @@ internal sealed class Transcript : IDisposable
                     )
                 )
             ),
-            "grant" => Propose(
-                new LeaseGrantCommand(Number(words[1]), Number(words[2]))
-                {
-                    IsOwned = caller() is { IsAnonymous: false },
-                }
-            ),
+            "grant" => Propose(new LeaseGrantCommand(Number(words[1]), Number(words[2]))),
             "revoke" => Propose(new LeaseRevokeCommand(Number(words[1]))),
             "renew" => Propose(new LeaseRenewCommand([.. words[1..].Select(Number)])),
             "expire" => Propose(new LeaseExpireCommand(Term, [.. words[1..].Select(Number)])),

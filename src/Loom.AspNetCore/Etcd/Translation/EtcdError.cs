@@ -192,8 +192,10 @@ internal static class EtcdError
                 NotEnoughStarted
             ),
             MembershipRefusal.TooManyMembers => (StatusCode.ResourceExhausted, ""),
-            MembershipRefusal.OldMember or MembershipRefusal.AskedObserver or MembershipRefusal.QuorumInOneDatacenter =>
-                (StatusCode.FailedPrecondition, ""),
+            MembershipRefusal.AskedObserver or MembershipRefusal.QuorumInOneDatacenter => (
+                StatusCode.FailedPrecondition,
+                ""
+            ),
             _ => (StatusCode.InvalidArgument, ""),
         };
 

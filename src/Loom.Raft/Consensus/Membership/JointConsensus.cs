@@ -28,7 +28,7 @@ internal static class JointConsensus
         }
 #endif
         Configuration next = Through(current, wanted);
-        return ConfigurationLimits.Exceeded(current, next) is null ? next : null;
+        return ConfigurationLimits.Exceeded(next) is null ? next : null;
     }
 
     /// <summary>The configuration itself where the voters and the goal stay, else the joint one that leads to it.</summary>
@@ -57,10 +57,9 @@ internal static class JointConsensus
         return quorum.Reached(alive) >= 1;
     }
 
-    /// <summary>E13: the goal changes only while the voters stay. An older member does not know such a step.</summary>
+    /// <summary>E13: the goal changes only while the voters stay.</summary>
     private static bool MayHaveGoal(Configuration current, Configuration wanted) =>
-        wanted.Goal == current.Goal
-        || (current.FeatureLevel >= FeatureLevel.Settings && wanted.Voters.SequenceEqual(current.Voters));
+        wanted.Goal == current.Goal || wanted.Voters.SequenceEqual(current.Voters);
 
     /// <summary>
     /// Without a joint step, one datacenter could drop the goal alone. A survivor in the other one would not know, and

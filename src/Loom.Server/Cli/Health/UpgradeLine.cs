@@ -24,8 +24,7 @@ internal static class UpgradeLine
     }
 
     /// <summary>
-    /// The newest version that a member speaks with one of those that respond, itself included. 0: none of them says. A
-    /// member of an older version says nothing of versions.
+    /// The newest version that a member speaks with one of those that respond, itself included. 0: none of them knows.
     /// </summary>
     public static int VersionOf(ClusterMember member, IEnumerable<ClusterStatusResponse> responses) =>
         responses

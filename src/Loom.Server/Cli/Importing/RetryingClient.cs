@@ -77,9 +77,7 @@ internal sealed class RetryingClient(NodeClient first, CommandSession session) :
         exception.ExitCode is ExitCode.NoQuorum or ExitCode.OutcomeUnknown
         || (exception.ExitCode == ExitCode.Unreachable && hasResponded)
         || exception.Message.Contains(EtcdError.TooManyRequests, StringComparison.Ordinal)
-        || exception.Code == LoomError.NameOf(LoomErrorCode.Overloaded)
-        // A member that is still starting cannot say its version.
-        || exception.Code == LoomError.NameOf(LoomErrorCode.OlderMember);
+        || exception.Code == LoomError.NameOf(LoomErrorCode.Overloaded);
 
     private static bool IsExpiredToken(CommandException exception) =>
         exception.Code == LoomError.NameOf(LoomErrorCode.InvalidToken)

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace Loom.AspNetCore.Tests.Etcd.Tokens;
 
 /// <summary>
-/// The bytes of a token, against signatures that the test makes with .NET alone. Older members sign and check that way.
+/// The bytes of a token, against signatures that the test makes with .NET alone.
 /// </summary>
 [TestFixture]
 internal sealed class TokenFormTests
@@ -23,7 +23,7 @@ internal sealed class TokenFormTests
 
     [TestCaseSource(nameof(Methods))]
     [Category(Tier.Slow)]
-    public void Tokens_of_an_older_member_are_valid_in_both_directions(string method)
+    public void Tokens_that_dotnet_signs_are_valid_in_both_directions(string method)
     {
         HashAlgorithmName hash = new("SHA" + method[2..]);
         RSASignaturePadding padding = method[0] == 'P' ? RSASignaturePadding.Pss : RSASignaturePadding.Pkcs1;

@@ -1,0 +1,41 @@
+using Loom.Raft.Model;
+using Loom.Raft.Options;
+using Loom.Raft.Transport;
+
+namespace Loom.Raft.Bootstrap;
+
+/// <summary>
+/// The settings that a cluster forms with (E13): the values on which the options of all voters agree. So no election
+/// decides between the options of two members. Hellos carry settings as "name=value".
+/// </summary>
+/// <param name="Offered">What the options of this member give.</param>
+/// <param name="ReadLease">How long a read lease lasts where the voters have only switched leases on.</param>
+internal sealed record FirstSettings(IReadOnlyList<string> Offered, TimeSpan ReadLease)
+{
+    private const string LeasesOn = $"{ClusterSettings.ReadLeases}={ClusterSettings.On}";
+
+    public static FirstSettings None { get; } = new([], TimeSpan.Zero);
+
+    /// <summary>The settings of a configuration, from which <see cref="With"/> makes it again.</summary>
+    public static string[] Of(Configuration configuration) =>
+        [
+            .. configuration
+                .Settings.Keys.Append(ClusterSettings.ReadLeases)
+                .Select(name => $"{name}={configuration.Setting(name)}"),
+        ];
+
+    /// <summary>A list of members with these settings. A text that a configuration cannot hold is left out.</summary>
+    public static Configuration With(Configuration list, IEnumerable<string> settings) =>
+        settings.Aggregate(list, (configuration, setting) =>
+            (setting.Split('=', 2) is [var name, var value] ? configuration.WithSetting(name, value) : null)
+            ?? configuration
+        );
+
+    /// <summary>What this member and all of these voters offer.</summary>
+    public IEnumerable<string> AgreedWith(IEnumerable<PeerHello> voters) =>
+        Offered
+            .Where(setting => voters.All(voter => voter.Settings.Contains(setting)))
+            .Select(setting =>
+                setting == LeasesOn ? $"{ClusterSettings.ReadLeases}={GoDuration.Write(ReadLease)}" : setting
+            );
+}
