@@ -1,26 +1,10 @@
-using Loom.Store;
-using Loom.Store.Inspection;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
 
 /// <summary>What should be the same on all members: the version, and some settings.</summary>
 internal static class SamenessRules
 {
-    /// <summary>Settings that suit a machine, such as its memory, may differ.</summary>
-    private static readonly (string Option, string Flag)[] Shared =
-    [
-        (nameof(LoomOptions.HeartbeatInterval), "--heartbeat-interval"),
-        (nameof(LoomOptions.ElectionTimeout), "--election-timeout"),
-        (nameof(LoomOptions.QuotaBytes), "--quota-backend-bytes"),
-        (nameof(LoomOptions.MaxTransactionOperations), "--max-txn-ops"),
-        (nameof(LoomOptions.AutopilotFailoverDelay), "--autopilot-failover-delay"),
-        (nameof(LoomOptions.AutopilotRemovalDelay), "--autopilot-removal-delay"),
-        (nameof(LoomOptions.PreferredDatacenters), "--preferred-datacenters"),
-        (nameof(LoomOptions.AutoCompactionPeriod), "--auto-compaction-retention"),
-        (nameof(LoomOptions.AutoCompactionRevisions), "--auto-compaction-retention"),
-        (nameof(LoomOptions.AuthTokenTimeToLive), "--auth-token-ttl"),
-    ];
-
     public static IEnumerable<Finding> Of(ClusterView cluster) => [.. Versions(cluster), .. Settings(cluster)];
 
     private static IEnumerable<Finding> Versions(ClusterView cluster)
@@ -42,14 +26,15 @@ internal static class SamenessRules
 
     private static IEnumerable<Finding> Settings(ClusterView cluster)
     {
-        foreach ((string option, string flag) in Shared)
+        foreach (OptionRow row in StoreOptionTable.All.Where(row => row.MustBeAlike))
         {
+            string option = row.Entry.Name;
             if (
                 Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(option)))) is
                 { } values
             )
             {
-                yield return Checks.SettingsDiffer.Warning($"{flag} (LoomOptions.{option}) is {values}.");
+                yield return Checks.SettingsDiffer.Warning($"--{row.Flag} (LoomOptions.{option}) is {values}.");
             }
         }
 

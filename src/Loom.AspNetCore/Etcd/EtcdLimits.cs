@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Loom.Raft.Options;
 using Loom.Store;
-using Loom.Store.Options;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Etcd;
 

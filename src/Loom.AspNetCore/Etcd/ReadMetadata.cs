@@ -1,6 +1,6 @@
 using Loom.Raft.Options;
 using Loom.Store;
-using Loom.Store.Options;
+using Loom.Store.Model;
 using Microsoft.Extensions.Primitives;
 
 namespace Loom.AspNetCore.Etcd;

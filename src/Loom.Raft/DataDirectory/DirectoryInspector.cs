@@ -22,6 +22,7 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
         || files.FileExists($"{path}/{RestoredFile.FileName}")
         || files.ListFiles($"{path}/raft").Count > 0;
 
+    /// <exception cref="RaftException">CannotOpen: the directory has another format.</exception>
     public static RaftDirectoryReport Run(IFileSystem files, string path)
     {
         DirectoryInspector inspector = new(files, path);
@@ -33,6 +34,11 @@ internal sealed class DirectoryInspector(IFileSystem files, string path)
     {
         MemberIdentity? identity = null;
         Guard(() => identity = ReadIdentity());
+        if (errors is [{ Code: RaftErrorCode.CannotOpen } otherFormat])
+        {
+            // Another version wrote the directory. Its other files would be misread, or reported as damaged.
+            throw otherFormat;
+        }
         Guard(() => ForgottenMark.RequireNone(files, path));
         if (identity is { IsFormed: false })
         {

@@ -6,7 +6,8 @@ namespace Loom.Raft.Options;
 /// <param name="Write">Writes a value for readers (<see cref="OptionText"/>).</param>
 /// <param name="Help">What the option is, in one line.</param>
 internal sealed record RangeOption<T>(string Name, T Default, Func<T, string> Write, string Help)
-    : OptionEntry(Name, Write(Default), Help)
+    : OptionEntry(Name, Write(Default), Help),
+        IOptionValues<T>
     where T : struct, IComparable<T>
 {
     /// <summary>The smallest value; null: any.</summary>
@@ -39,7 +40,6 @@ internal sealed record RangeOption<T>(string Name, T Default, Func<T, string> Wr
 
     public bool IsTooLarge(T value) => Most is { } most && value.CompareTo(most) > 0;
 
-    /// <summary>A sentence that names the option and the fix; none when the value is allowed.</summary>
     public IEnumerable<string> Errors(T value) =>
         IsTooSmall(value) || IsTooLarge(value)
             ? [$"{Name} is {Write(value)}: use {Bounds}; the default is {DefaultText}."]

@@ -105,7 +105,7 @@ internal sealed class RpcHandlers
             }
 
             Interlocked.Decrement(ref running);
-            return Task.FromResult(RpcResponse.None($"is busy with {MaxRunning} other questions of '{name}'"));
+            return Task.FromResult(RpcResponse.None($"is busy with {MaxRunning} other requests of '{name}'"));
         }
 
         public void Dispose() => owner.Remove(name, this);

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Loom.Raft.Options;
-using Loom.Store.Options;
+using Loom.Store.Model;
 
 namespace Loom.Server.Configuration;
 

@@ -1,6 +1,6 @@
 using Loom.AspNetCore.Etcd;
 using Loom.Raft.Options;
-using Loom.Store.Options;
+using Loom.Store.Model;
 using static Loom.Server.Configuration.SettingKind;
 using static Loom.Server.Configuration.SettingUse;
 
@@ -15,9 +15,8 @@ internal static class SettingTable
 
     public static IReadOnlyList<Setting> All { get; } =
     [
+        .. StoreFlags.All,
         // Member
-        Setting.Of("name", RaftOptionTable.Name),
-        Setting.Of("data-dir", RaftOptionTable.DataDirectory),
         Setting.Of("listen-client-urls", NodeOptionTable.ListenClientUrls),
         new(
             "advertise-client-urls",
@@ -26,17 +25,12 @@ internal static class SettingTable
             "",
             $"{RaftOptionTable.AdvertiseClientUrls.Help}; by default the listen URLs"
         ),
-        Setting.Of("heartbeat-interval", Milliseconds, RaftOptionTable.HeartbeatInterval),
-        Setting.Of("election-timeout", Milliseconds, RaftOptionTable.ElectionTimeout),
         Setting.Of("max-txn-ops", Integer, StoreOptionTable.MaxTransactionOperations),
-        Setting.Of("max-request-bytes", Bytes, EtcdLimits.RequestBytes),
-        Setting.Of("response-memory-bytes", Bytes, EtcdLimits.ResponseMemory),
+        Setting.Of("max-request-bytes", SettingKind.Bytes, EtcdLimits.RequestBytes),
+        Setting.Of("response-memory-bytes", SettingKind.Bytes, EtcdLimits.ResponseMemory),
         Setting.Of("max-concurrent-streams", Integer, NodeOptionTable.MaxConcurrentStreams),
         Setting.Of("grpc-keepalive-interval", Duration, NodeOptionTable.KeepAliveInterval),
         Setting.Of("grpc-keepalive-timeout", Duration, NodeOptionTable.KeepAliveTimeout),
-        Setting.Of("quota-backend-bytes", Bytes, StoreOptionTable.QuotaBytes),
-        Setting.Of("min-free-disk-bytes", Bytes, StoreOptionTable.MinFreeDiskBytes),
-        Setting.Of("audit-retention-bytes", Bytes, StoreOptionTable.AuditRetentionBytes),
         new(
             AutoCompactionText.Mode,
             Text,
@@ -51,14 +45,7 @@ internal static class SettingTable
             "0",
             "history to keep: hours or a duration such as 30m, or a number of revisions; 0: all"
         ),
-        Setting.Of("backup-schedule", StoreOptionTable.BackupSchedule),
-        Setting.Of("backup-dir", StoreOptionTable.BackupDirectory),
         Setting.Of("backup-url", NodeOptionTable.BackupUrl),
-        Setting.Of("backup-key-file", StoreOptionTable.BackupKeyFile),
-        Setting.Of("backup-keep", Integer, StoreOptionTable.BackupKeep),
-        Setting.Of("backup-keep-days", Integer, StoreOptionTable.BackupKeepDays),
-        Setting.Of("snapshot-count", Integer, RaftOptionTable.SnapshotCount),
-        Setting.Of("watch-progress-notify-interval", Duration, StoreOptionTable.WatchProgressInterval),
         new(
             "experimental-watch-progress-notify-interval",
             Duration,
@@ -67,7 +54,7 @@ internal static class SettingTable
             "the name of --watch-progress-notify-interval in etcd 3.4 and 3.5"
         )
         {
-            Option = StoreOptionTable.WatchProgressInterval,
+            Option = StoreFlags.All.Single(flag => flag.Name == "watch-progress-notify-interval").Option,
         },
         new("enable-grpc-gateway", SettingKind.Boolean, Works, "true", "serve the API as JSON too, under /v3/"),
         new("enable-dashboard", SettingKind.Boolean, Works, "true", "serve the dashboard for operators at /loom"),
@@ -101,8 +88,6 @@ internal static class SettingTable
             "simple",
             "kind of the tokens that callers get for their password: simple, or jwt,sign-method=RS256,priv-key=FILE,pub-key=FILE,ttl=5m"
         ),
-        Setting.Of("auth-token-ttl", Seconds, StoreOptionTable.AuthTokenTimeToLive),
-        Setting.Of("bcrypt-cost", Integer, StoreOptionTable.PasswordCost),
         .. TracingSettings.Flags,
         new("log-level", Text, Works, "info", "debug, info, warn or error"),
         new(
@@ -188,7 +173,6 @@ internal static class SettingTable
             "",
             $"{RaftOptionTable.InitialCluster.Help}; write name@datacenter=url,name@datacenter/standby=url,..."
         ),
-        Setting.Of("initial-cluster-token", RaftOptionTable.ClusterToken),
         new("initial-cluster-state", Text, Works, "new", $"new, or existing: {RaftOptionTable.JoinOnly.Help}"),
         new(
             "form-with-standbys",
@@ -226,11 +210,6 @@ internal static class SettingTable
             "majority",
             $"{RaftOptionTable.PlacementGoal.Help}: two-datacenters or majority"
         ),
-        Setting.Of("autopilot-failover-delay", Duration, RaftOptionTable.AutopilotFailoverDelay),
-        Setting.Of("autopilot-removal-delay", Duration, RaftOptionTable.AutopilotRemovalDelay),
-        new("leave-on-stop", SettingKind.Boolean, Works, "false", RaftOptionTable.LeaveOnStop.Help),
-        new("preferred-datacenters", Text, Works, "", $"{RaftOptionTable.PreferredDatacenters.Help}, with commas"),
-        new("read-leases", SettingKind.Boolean, Works, "false", StoreOptionTable.ReadLeases.Help),
         new(
             "exit-with-stdin",
             SettingKind.Boolean,

@@ -11,6 +11,8 @@ namespace Loom.Server.Configuration;
 /// <summary>The settings of a node that are options of its store.</summary>
 internal static class StoreSettings
 {
+    private const string WatchProgressOfEtcd = "experimental-watch-progress-notify-interval";
+
     /// <param name="sources">What was given.</param>
     /// <param name="cluster">All members; empty: a cluster of one.</param>
     /// <param name="self">This member's entry there.</param>
@@ -23,62 +25,42 @@ internal static class StoreSettings
         EtcdLimits limits
     )
     {
-        TimeSpan heartbeat = sources.Duration("heartbeat-interval");
-        TimeSpan election = sources.Duration("election-timeout");
-        CheckTimings(heartbeat, election);
         (TimeSpan compactionPeriod, long compactionRevisions) = AutoCompactionText.Parse(sources);
-        return new LoomOptions
+        LoomOptions options = new()
         {
-            Name = sources.Text("name"),
             Datacenter = DatacenterOf(self, sources),
-            DataDirectory = sources.Text("data-dir"),
 
             // A cluster that lists only this member is a cluster of one: it opens no peer port.
             InitialCluster = cluster,
             JoinOnly = sources.OneOf("initial-cluster-state", "new", "existing") == "existing",
             FormsWithStandbys = sources.IsOn("form-with-standbys"),
-            ClusterToken = sources.Text("initial-cluster-token"),
-            HeartbeatInterval = heartbeat,
-            ElectionTimeout = election,
             PlacementGoal = Goal(sources, cluster),
-
-            // As etcd's.
-            RequestTimeout = TimeSpan.FromSeconds(5) + (2 * election),
-            AutopilotFailoverDelay = sources.Duration("autopilot-failover-delay"),
-            AutopilotRemovalDelay = sources.Duration("autopilot-removal-delay"),
-            LeaveOnStop = sources.IsOn("leave-on-stop"),
-            PreferredDatacenters = sources
-                .Text("preferred-datacenters")
-                .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
-            ReadLeases = sources.IsOn("read-leases"),
             MaxRequestBytes = limits.MaxEncodedBytes,
             MaxTransactionOperations = limits.MaxTxnOperations,
-            SnapshotCount = sources.Number<long>("snapshot-count"),
-            QuotaBytes = sources.Number<long>("quota-backend-bytes"),
-            MinFreeDiskBytes = sources.Number<long>("min-free-disk-bytes"),
-            AuditRetentionBytes = sources.Number<long>("audit-retention-bytes"),
             AutoCompactionPeriod = compactionPeriod,
             AutoCompactionRevisions = compactionRevisions,
-            BackupSchedule = sources.Text("backup-schedule"),
-            BackupDirectory = BackupFolder(sources),
             BackupStorage = BackupStorage(sources),
-            BackupKeyFile = sources.Text("backup-key-file"),
-            BackupKeep = sources.Number<int>("backup-keep"),
-            BackupKeepDays = sources.Number<int>("backup-keep-days"),
-            WatchProgressInterval = WatchProgress(sources),
-            AuthTokenTimeToLive = sources.Duration("auth-token-ttl"),
-            PasswordCost = sources.Number<int>("bcrypt-cost"),
             TestPeerDelays = Delays(sources),
         };
-    }
-
-    private static string BackupFolder(SettingSources sources) =>
-        sources.Text("backup-dir") is var folder && folder.StartsWith(S3Url.Scheme, StringComparison.Ordinal)
-            ? throw new ConfigurationException(
+        StoreFlags.Read(sources, options);
+        CheckTimings(options.HeartbeatInterval, options.ElectionTimeout);
+        if (options.BackupDirectory.StartsWith(S3Url.Scheme, StringComparison.Ordinal))
+        {
+            throw new ConfigurationException(
                 $"--backup-dir is a URL{sources.Origin("backup-dir")}",
                 "give it as --backup-url"
-            )
-            : folder;
+            );
+        }
+
+        if (sources.IsGiven(WatchProgressOfEtcd))
+        {
+            options.WatchProgressInterval = sources.Duration(WatchProgressOfEtcd);
+        }
+
+        // As etcd's.
+        options.RequestTimeout = TimeSpan.FromSeconds(5) + (2 * options.ElectionTimeout);
+        return options;
+    }
 
     private static LoomS3Storage? BackupStorage(SettingSources sources)
     {
@@ -93,12 +75,6 @@ internal static class StoreSettings
                 exception.Message
             );
         }
-    }
-
-    private static TimeSpan WatchProgress(SettingSources sources)
-    {
-        const string Old = "experimental-watch-progress-notify-interval";
-        return sources.Duration(sources.IsGiven(Old) ? Old : "watch-progress-notify-interval");
     }
 
     private static string? DatacenterOf(InitialMember? self, SettingSources sources)

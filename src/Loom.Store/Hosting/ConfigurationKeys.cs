@@ -1,4 +1,3 @@
-using Loom.Raft.Options;
 using Loom.Store.Options;
 using Microsoft.Extensions.Configuration;
 
@@ -16,22 +15,6 @@ internal sealed class ConfigurationKeys<T>(string what)
     );
 
     public IEnumerable<string> Names => setters.Keys;
-
-    /// <summary>An option with a text, a number or a duration: its type says how it is read.</summary>
-    public ConfigurationKeys<T> Add(TextOption option, Action<T, string> set) =>
-        Add(option.Name, ConfigurationValues.Text, set);
-
-    /// <inheritdoc cref="Add(TextOption, Action{T, string})"/>
-    public ConfigurationKeys<T> Add(RangeOption<TimeSpan> option, Action<T, TimeSpan> set) =>
-        Add(option.Name, ConfigurationValues.Duration, set);
-
-    /// <inheritdoc cref="Add(TextOption, Action{T, string})"/>
-    public ConfigurationKeys<T> Add(RangeOption<long> option, Action<T, long> set) =>
-        Add(option.Name, ConfigurationValues.Whole, set);
-
-    /// <inheritdoc cref="Add(TextOption, Action{T, string})"/>
-    public ConfigurationKeys<T> Add(RangeOption<int> option, Action<T, int> set) =>
-        Add(option.Name, ConfigurationValues.Small, set);
 
     /// <param name="name">The key.</param>
     /// <param name="read">Its text as a value; throws a <see cref="ConfigurationException"/>.</param>

@@ -1,6 +1,5 @@
 using Loom.Raft;
-using Loom.Raft.Options;
-using Loom.Store.Options;
+using Loom.Store.Model;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 using static Loom.Store.Hosting.ConfigurationValues;
@@ -31,48 +30,10 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         .Add(nameof(TlsOptions.CipherSuites), Suites, (tls, value) => tls.CipherSuites = value)
         .Add(nameof(TlsOptions.TrustAnyCertificate), Boolean, (tls, value) => tls.TrustAnyCertificate = value);
 
-    private static readonly ConfigurationKeys<LoomOptions> Keys = new ConfigurationKeys<LoomOptions>(
-        "a setting of Loom"
-    )
-        .Add(RaftOptionTable.Name, (options, value) => options.Name = value)
-        .Add(RaftOptionTable.Datacenter.Name, Text, (options, value) => options.Datacenter = value)
-        .Add(RaftOptionTable.DataDirectory, (options, value) => options.DataDirectory = value)
-        .Add(RaftOptionTable.InitialCluster.Name, Members, (options, value) => options.InitialCluster = value)
-        .Add(RaftOptionTable.JoinOnly.Name, Boolean, (options, value) => options.JoinOnly = value)
-        .Add(RaftOptionTable.Seeds.Name, List, (options, value) => options.Seeds = value)
-        .Add(RaftOptionTable.ClusterToken, (options, value) => options.ClusterToken = value)
-        .Add(RaftOptionTable.ListenPeerUrls.Name, List, (options, value) => options.ListenPeerUrls = value)
-        .Add(RaftOptionTable.PeerTls.Name, Tls, (options, value) => options.PeerTls = value)
-        .Add(RaftOptionTable.AdvertiseClientUrls.Name, List, (options, value) => options.AdvertiseClientUrls = value)
-        .Add(RaftOptionTable.HeartbeatInterval, (options, value) => options.HeartbeatInterval = value)
-        .Add(RaftOptionTable.ElectionTimeout, (options, value) => options.ElectionTimeout = value)
-        .Add(RaftOptionTable.PlacementGoal.Name, Goal, (options, value) => options.PlacementGoal = value)
-        .Add(RaftOptionTable.RequestTimeout, (options, value) => options.RequestTimeout = value)
-        .Add(RaftOptionTable.AutopilotFailoverDelay, (options, value) => options.AutopilotFailoverDelay = value)
-        .Add(RaftOptionTable.AutopilotRemovalDelay, (options, value) => options.AutopilotRemovalDelay = value)
-        .Add(RaftOptionTable.LeaveOnStop.Name, Boolean, (options, value) => options.LeaveOnStop = value)
-        .Add(RaftOptionTable.PreferredDatacenters.Name, List, (options, value) => options.PreferredDatacenters = value)
-        .Add(StoreOptionTable.ReadLeases.Name, Boolean, (options, value) => options.ReadLeases = value)
-        .Add(StoreOptionTable.MaxRequestBytes, (options, value) => options.MaxRequestBytes = value)
-        .Add(StoreOptionTable.MaxTransactionOperations, (options, value) => options.MaxTransactionOperations = value)
-        .Add(StoreOptionTable.RecordMemoryBytes, (options, value) => options.RecordMemoryBytes = value)
-        .Add(RaftOptionTable.SnapshotCount, (options, value) => options.SnapshotCount = value)
-        .Add(RaftOptionTable.SnapshotCatchUpEntries, (options, value) => options.SnapshotCatchUpEntries = value)
-        .Add(RaftOptionTable.SnapshotBytesPerSecond, (options, value) => options.SnapshotBytesPerSecond = value)
-        .Add(StoreOptionTable.QuotaBytes, (options, value) => options.QuotaBytes = value)
-        .Add(StoreOptionTable.MinFreeDiskBytes, (options, value) => options.MinFreeDiskBytes = value)
-        .Add(StoreOptionTable.AuditRetentionBytes, (options, value) => options.AuditRetentionBytes = value)
-        .Add(StoreOptionTable.AutoCompactionPeriod, (options, value) => options.AutoCompactionPeriod = value)
-        .Add(StoreOptionTable.AutoCompactionRevisions, (options, value) => options.AutoCompactionRevisions = value)
-        .Add(StoreOptionTable.BackupSchedule, (options, value) => options.BackupSchedule = value)
-        .Add(StoreOptionTable.BackupDirectory, (options, value) => options.BackupDirectory = value)
-        .Add(StoreOptionTable.BackupKeyFile, (options, value) => options.BackupKeyFile = value)
-        .Add(StoreOptionTable.BackupKeep, (options, value) => options.BackupKeep = value)
-        .Add(StoreOptionTable.BackupKeepDays, (options, value) => options.BackupKeepDays = value)
-        .Add(StoreOptionTable.DirectoryLockTimeout, (options, value) => options.DirectoryLockTimeout = value)
-        .Add(StoreOptionTable.WatchProgressInterval, (options, value) => options.WatchProgressInterval = value)
-        .Add(StoreOptionTable.AuthTokenTimeToLive, (options, value) => options.AuthTokenTimeToLive = value)
-        .Add(StoreOptionTable.PasswordCost, (options, value) => options.PasswordCost = value);
+    private static readonly ConfigurationKeys<LoomOptions> Keys = StoreOptionTable.All.Aggregate(
+        new ConfigurationKeys<LoomOptions>("a setting of Loom"),
+        AddKey
+    );
 
     private readonly List<string> errors = [];
 
@@ -103,5 +64,25 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         TlsOptions tls = new();
         TlsKeys.Bind(section, tls, errors);
         return tls;
+    }
+
+    /// <summary>The type of an option decides how it is read.</summary>
+    private static ConfigurationKeys<LoomOptions> AddKey(ConfigurationKeys<LoomOptions> keys, OptionRow option)
+    {
+        string name = option.Entry.Name;
+        return option switch
+        {
+            OptionRow<string> row => keys.Add(name, Text, row.Set),
+            OptionRow<bool> row => keys.Add(name, Boolean, row.Set),
+            OptionRow<int> row => keys.Add(name, Small, row.Set),
+            OptionRow<long> row => keys.Add(name, Whole, row.Set),
+            OptionRow<TimeSpan> row => keys.Add(name, Duration, row.Set),
+            OptionRow<PlacementGoal> row => keys.Add(name, Goal, row.Set),
+            OptionRow<TlsOptions?> row => keys.Add(name, Tls, row.Set),
+            OptionRow<IReadOnlyList<string>> row => keys.Add(name, List, row.Set),
+            OptionRow<IReadOnlyList<InitialMember>> row => keys.Add(name, Members, row.Set),
+            // Only code can set an option of any other type.
+            _ => keys,
+        };
     }
 }

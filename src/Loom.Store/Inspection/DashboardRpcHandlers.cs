@@ -52,7 +52,7 @@ internal sealed class DashboardRpcHandlers(StoreReplica replica, WriteTimes time
     {
         if (!BinaryPrimitives.TryReadUInt64LittleEndian(request.Span, out ulong target))
         {
-            return "The question names no member. Nothing was changed."u8.ToArray();
+            return "The request names no member. Nothing was changed."u8.ToArray();
         }
 
         try

@@ -2,7 +2,6 @@ using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Options;
 using Loom.Store.Model;
-using Loom.Store.Options;
 
 namespace Loom.Store.Maintenance;
 

@@ -1,7 +1,5 @@
 using Loom.Raft;
-using Loom.Raft.Options;
 using Loom.Store.Model;
-using Loom.Store.Options;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store;
@@ -19,8 +17,20 @@ public sealed class LoomOptions
 {
     private TimeSpan? autoCompactionPeriod;
 
+    /// <summary>Options with their defaults.</summary>
+    public LoomOptions()
+    {
+        foreach (OptionRow row in StoreOptionTable.All)
+        {
+            row.SetDefault(this);
+        }
+
+        // Its default depends on the revisions, until it is set.
+        autoCompactionPeriod = null;
+    }
+
     /// <summary>This member's name, unique in the cluster. Default "default".</summary>
-    public string Name { get; set; } = RaftOptionTable.Name.Default;
+    public string Name { get; set; } = "";
 
     /// <summary>
     /// This member's datacenter. Default null: what <see cref="InitialCluster"/> says, else the name. A value that
@@ -31,7 +41,7 @@ public sealed class LoomOptions
     /// <summary>
     /// Directory of everything this member keeps; locked while the store is open. Default "loom-data".
     /// </summary>
-    public string DataDirectory { get; set; } = RaftOptionTable.DataDirectory.Default;
+    public string DataDirectory { get; set; } = "";
 
     /// <summary>
     /// All members at formation, this one included. Default empty: a cluster of this one member, which opens no peer
@@ -56,7 +66,7 @@ public sealed class LoomOptions
     public IReadOnlyList<string> Seeds { get; set; } = [];
 
     /// <summary>Token that keeps clusters apart. Default "loom-cluster".</summary>
-    public string ClusterToken { get; set; } = RaftOptionTable.ClusterToken.Default;
+    public string ClusterToken { get; set; } = "";
 
     /// <summary>
     /// Where to listen for peers (<c>http://host:port</c>). Default empty: this member's own addresses in
@@ -77,13 +87,13 @@ public sealed class LoomOptions
     /// <summary>
     /// Time between heartbeats. Near the round trip between the members is right. Default 100 ms; at least 1 ms.
     /// </summary>
-    public TimeSpan HeartbeatInterval { get; set; } = RaftOptionTable.HeartbeatInterval.Default;
+    public TimeSpan HeartbeatInterval { get; set; }
 
     /// <summary>
     /// A follower campaigns after one to two of these without a leader. At least 5 heartbeats. Default 1 s; 5 ms to
     /// 50 s.
     /// </summary>
-    public TimeSpan ElectionTimeout { get; set; } = RaftOptionTable.ElectionTimeout.Default;
+    public TimeSpan ElectionTimeout { get; set; }
 
     /// <summary>What a commit must survive: the first value of the setting "placement-goal". Default Majority.</summary>
     public PlacementGoal PlacementGoal { get; set; } = PlacementGoal.Majority;
@@ -92,21 +102,21 @@ public sealed class LoomOptions
     /// How long a write, a linearizable read or a wait for a revision may take: 5 s and two election timeouts. Default
     /// 7 s; more than 0.
     /// </summary>
-    public TimeSpan RequestTimeout { get; set; } = RaftOptionTable.RequestTimeout.Default;
+    public TimeSpan RequestTimeout { get; set; }
 
     /// <summary>
     /// A voter that is unheard for so long gives its vote to a standby, so that one more member may be lost. It gets a
     /// vote again once it has been back for ten times as long. 0: votes never move by themselves. Default 30 s; 0, or at
     /// least 1 s. It is the first value of the setting "autopilot-failover-delay".
     /// </summary>
-    public TimeSpan AutopilotFailoverDelay { get; set; } = RaftOptionTable.AutopilotFailoverDelay.Default;
+    public TimeSpan AutopilotFailoverDelay { get; set; }
 
     /// <summary>
     /// A standby that is unheard for so long is removed from the cluster. Only time counts in which another member of its
     /// datacenter is heard. 0: never. Default 24 h; 0, or 1 s to 500 h. It is the first value of the setting
     /// "autopilot-removal-delay".
     /// </summary>
-    public TimeSpan AutopilotRemovalDelay { get; set; } = RaftOptionTable.AutopilotRemovalDelay.Default;
+    public TimeSpan AutopilotRemovalDelay { get; set; }
 
     /// <summary>
     /// Before it closes, a voter gives its vote to a standby of its datacenter that has caught up, and becomes a standby.
@@ -136,7 +146,7 @@ public sealed class LoomOptions
     /// <summary>
     /// Largest write in bytes, as encoded for the log. Default 1.5 MiB (1572864); 1024 to 12 MiB (12582912).
     /// </summary>
-    public int MaxRequestBytes { get; set; } = StoreOptionTable.MaxRequestBytes.Default;
+    public int MaxRequestBytes { get; set; }
 
     /// <summary>The largest value of <see cref="MaxTransactionOperations"/>.</summary>
     public const int MaxTransactionOperationsLimit = StoreOptionTable.MostTransactionOperations;
@@ -145,33 +155,33 @@ public sealed class LoomOptions
     /// Most conditions or operations in a list of a transaction; nested transactions share the rest (etcd's
     /// --max-txn-ops). Each member holds its own setting for the calls that it takes. Default 128; 1 to 10000.
     /// </summary>
-    public int MaxTransactionOperations { get; set; } = StoreOptionTable.MaxTransactionOperations.Default;
+    public int MaxTransactionOperations { get; set; }
 
     /// <summary>
     /// Memory for records in bytes; older ones are read from disk. Rounded down to a power of two. Default
     /// 64 MiB (67108864); at least 16 MiB (16777216).
     /// </summary>
-    public long RecordMemoryBytes { get; set; } = StoreOptionTable.RecordMemoryBytes.Default;
+    public long RecordMemoryBytes { get; set; }
 
     /// <summary>
     /// Applied entries after which a checkpoint of the state is taken at the latest; one is also taken after 32 MiB of
     /// writes, every 10 s in which something was written, and at a clean close.
     /// A restart replays what came after the last one. As etcd's <c>--snapshot-count</c>. Default 100000; at least 1.
     /// </summary>
-    public long SnapshotCount { get; set; } = RaftOptionTable.SnapshotCount.Default;
+    public long SnapshotCount { get; set; }
 
     /// <summary>
     /// Applied entries that stay in the log behind checkpoints, for members that are a little behind. A member that
     /// lacks more gets a snapshot. As etcd's <c>--snapshot-catchup-entries</c>. Default 5000; at least 0.
     /// </summary>
-    public long SnapshotCatchUpEntries { get; set; } = RaftOptionTable.SnapshotCatchUpEntries.Default;
+    public long SnapshotCatchUpEntries { get; set; }
 
     /// <summary>
     /// Bytes per second of state that this member sends to members that need a snapshot, all together, while it has
     /// nothing else to do; where writes queue for its disk it falls to a fifth.
     /// Default 256 MiB (268435456); at least 1 MiB (1048576).
     /// </summary>
-    public long SnapshotBytesPerSecond { get; set; } = RaftOptionTable.SnapshotBytesPerSecond.Default;
+    public long SnapshotBytesPerSecond { get; set; }
 
     /// <summary>
     /// Most bytes of state (keys, values and what of the history is not compacted, on one replica), as etcd's
@@ -187,7 +197,7 @@ public sealed class LoomOptions
     /// leads no more where another voter can, and puts are refused once the voters that have space cannot commit
     /// without the others. 0: do not look. Default 64 MiB (67108864); at least 0.
     /// </summary>
-    public long MinFreeDiskBytes { get; set; } = StoreOptionTable.MinFreeDiskBytes.Default;
+    public long MinFreeDiskBytes { get; set; }
 
     /// <summary>
     /// Bytes of the audit feed that this member keeps in its data directory; older records are deleted. A put takes 71
@@ -222,39 +232,39 @@ public sealed class LoomOptions
     /// <see cref="LoomErrorCode.Stopped"/>. After this time the host stops with <see cref="LoomErrorCode.CannotOpen"/>.
     /// 0: its start fails at once, as <c>LoomStore.OpenAsync</c> always does. Default 2 min; 0, or at least 100 ms.
     /// </summary>
-    public TimeSpan DirectoryLockTimeout { get; set; } = StoreOptionTable.DirectoryLockTimeout.Default;
+    public TimeSpan DirectoryLockTimeout { get; set; }
 
     /// <summary>
     /// A watch that asked for progress is told after this time without an event (and up to a tenth more), as with
     /// etcd's <c>--experimental-watch-progress-notify-interval</c>. Default 10 min;
     /// 100 ms to 365 days.
     /// </summary>
-    public TimeSpan WatchProgressInterval { get; set; } = StoreOptionTable.WatchProgressInterval.Default;
+    public TimeSpan WatchProgressInterval { get; set; }
 
     /// <summary>
     /// How long a token lives after it was used last on any member, as etcd's <c>--auth-token-ttl</c>. Default 5 min;
     /// 1 s to 365 days.
     /// </summary>
-    public TimeSpan AuthTokenTimeToLive { get; set; } = StoreOptionTable.AuthTokenTimeToLive.Default;
+    public TimeSpan AuthTokenTimeToLive { get; set; }
 
     /// <summary>
     /// Cost of hashing a password, as etcd's <c>--bcrypt-cost</c>: 10 takes about 50 ms, and each more doubles the time.
     /// Default 10; 4 to 31.
     /// </summary>
-    public int PasswordCost { get; set; } = StoreOptionTable.PasswordCost.Default;
+    public int PasswordCost { get; set; }
 
     /// <summary>
     /// When this member writes a backup into <see cref="BackupDirectory"/> or <see cref="BackupStorage"/>: an interval such as <c>6h</c>, or a cron
     /// expression in UTC such as <c>30 2 * * *</c>. A member without a backup, or one that missed a time, takes one when
     /// it opens. A member without a quorum takes none. Default "": no scheduled backups.
     /// </summary>
-    public string BackupSchedule { get; set; } = StoreOptionTable.BackupSchedule.Default;
+    public string BackupSchedule { get; set; } = "";
 
     /// <summary>
     /// The folder of the scheduled backups, outside <see cref="DataDirectory"/>. It is made if it is missing. Members
     /// may share it. A file gets its name after it is flushed and has passed a test restore. Default "".
     /// </summary>
-    public string BackupDirectory { get; set; } = StoreOptionTable.BackupDirectory.Default;
+    public string BackupDirectory { get; set; } = "";
 
     /// <summary>
     /// Where the scheduled backups go in place of <see cref="BackupDirectory"/>, such as a <c>LoomS3Storage</c> of the
@@ -266,19 +276,19 @@ public sealed class LoomOptions
     /// The key file that encrypts scheduled backups, and that decrypts the backup of a restore
     /// (<c>LoomBackupKeys.Create</c> makes one). It is read again for each backup. Default "": no encryption.
     /// </summary>
-    public string BackupKeyFile { get; set; } = StoreOptionTable.BackupKeyFile.Default;
+    public string BackupKeyFile { get; set; } = "";
 
     /// <summary>
     /// How many of its newest scheduled backups this member keeps. It deletes older ones only after a new one has passed
     /// its test restore. Default 7; 1 to 10000.
     /// </summary>
-    public int BackupKeep { get; set; } = StoreOptionTable.BackupKeep.Default;
+    public int BackupKeep { get; set; }
 
     /// <summary>
     /// This member also keeps the newest backup of each of so many days, in UTC. Days without a backup do not count.
     /// Default 0; 0 to 10000.
     /// </summary>
-    public int BackupKeepDays { get; set; } = StoreOptionTable.BackupKeepDays.Default;
+    public int BackupKeepDays { get; set; }
 
     /// <summary>
     /// For tests: frames received from a datacenter are held, in order per peer, for this time. Default empty.
@@ -344,29 +354,16 @@ public sealed class LoomOptions
     /// <summary>Every fault, as sentences that name the property and the fix; empty when all is well.</summary>
     internal List<string> Errors() =>
         [
-            .. ToRaft().Errors(),
+            // The node checks the bounds of its own options too, in the same words.
+            .. ToRaft().Errors().Union(StoreOptionTable.All.SelectMany(row => row.Errors(this))),
             .. Seeds.Count > 0 && (BackupSchedule.Length > 0 || AuditRetentionBytes > 0)
                 ?
                 [
                     "An observer keeps no file when it stops: set BackupSchedule and AuditRetentionBytes on members only.",
                 ]
                 : (string[])[],
-            .. StoreOptionTable.MaxRequestBytes.Errors(MaxRequestBytes),
-            .. StoreOptionTable.MaxTransactionOperations.Errors(MaxTransactionOperations),
-            .. StoreOptionTable.RecordMemoryBytes.Errors(RecordMemoryBytes),
-            .. StoreOptionTable.QuotaBytes.Errors(QuotaBytes),
-            .. StoreOptionTable.MinFreeDiskBytes.Errors(MinFreeDiskBytes),
-            .. StoreOptionTable.AuditRetentionBytes.Errors(AuditRetentionBytes),
-            .. StoreOptionTable.AutoCompactionPeriod.Errors(AutoCompactionPeriod),
-            .. StoreOptionTable.AutoCompactionRevisions.Errors(AutoCompactionRevisions),
             .. AutoCompactionPeriod != TimeSpan.Zero && AutoCompactionRevisions > 0
                 ? ["AutoCompactionPeriod and AutoCompactionRevisions are both set: set one of them to 0."]
                 : (string[])[],
-            .. StoreOptionTable.BackupKeep.Errors(BackupKeep),
-            .. StoreOptionTable.BackupKeepDays.Errors(BackupKeepDays),
-            .. StoreOptionTable.DirectoryLockTimeout.Errors(DirectoryLockTimeout),
-            .. StoreOptionTable.WatchProgressInterval.Errors(WatchProgressInterval),
-            .. StoreOptionTable.AuthTokenTimeToLive.Errors(AuthTokenTimeToLive),
-            .. StoreOptionTable.PasswordCost.Errors(PasswordCost),
         ];
 }

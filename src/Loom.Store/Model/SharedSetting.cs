@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Raft.Options;
-using Loom.Store.Options;
 
 namespace Loom.Store.Model;
 

@@ -8,7 +8,7 @@ namespace Loom.Store.Mvcc;
 internal sealed record StoredState(StatePosition At, ReadOnlyMemory<byte> State);
 
 /// <summary>
-/// Where the records of a replica live across restarts: FASTER's files in production (Records/), memory in the
+/// Where the records of a replica live across restarts: FASTER's files in production (Storage/), memory in the
 /// simulator.
 /// </summary>
 internal interface IRecordDirectory

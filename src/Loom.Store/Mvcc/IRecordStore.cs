@@ -27,7 +27,7 @@ internal interface IRecordReads
 }
 
 /// <summary>
-/// The append-only store of records by revision: FASTER in production (Records/), a dictionary in the simulator. What
+/// The append-only store of records by revision: FASTER in production (Storage/), a dictionary in the simulator. What
 /// survives a crash is the newest checkpoint. Each record is written once.
 /// One writer (the applier); readers from any thread. A record carries a checksum seeded with its key and is verified
 /// at every read:

@@ -12,7 +12,8 @@ namespace Loom.Store;
 internal static class LoomDirectory
 {
     /// <summary>Reads the whole directory: as long as its files take. What is damaged is in the report.</summary>
-    /// <exception cref="LoomException">CannotOpen: a member runs in it, or it is no data directory.</exception>
+    /// <exception cref="LoomException">CannotOpen: a member runs in it, it is no data directory, or it has another
+    /// format.</exception>
     public static LoomDirectoryReport Verify(string path)
     {
         try

@@ -61,7 +61,7 @@ internal sealed class SlowestWritesRpc : IDisposable
     {
         long asked = MonotonicClock.Nanoseconds;
         SlowestWritesRequest request = JsonSerializer.Deserialize(bytes.Span, TraceJson.Default.SlowestWritesRequest)
-            ?? throw new JsonException("The question is empty.");
+            ?? throw new JsonException("The request is empty.");
         ObservedWrite[] writes = slow.Slowest(
             Math.Min(request.Count, SlowWrites.MaxCount),
             asked - (Math.Clamp(request.Within.Ticks, 0, SlowWrites.MaxAge.Ticks) * 100)

@@ -102,12 +102,14 @@ public sealed class CommitQuorumTests
 
     private static bool IsQuorum(Configuration c, long[] values, long v, bool withDatacenters)
     {
+        // A joint step in which the voters stay changes the goal, and must meet both goals (E13).
+        bool isChangingGoal = c.IsJoint && c.OutgoingVoters.SequenceEqual(c.Voters);
         bool Half(IReadOnlyList<MemberId> voters)
         {
             MemberId[] reached = [.. voters.Where(id => values[(int)id.Value - 10] >= v)];
             bool places =
                 !withDatacenters
-                || c.Goal != PlacementGoal.TwoDatacenters
+                || (c.Goal != PlacementGoal.TwoDatacenters && !isChangingGoal)
                 || reached.Select(id => c.Find(id)!.Datacenter).Distinct().Count() >= 2;
             return 2 * reached.Length > voters.Count && places;
         }

@@ -53,9 +53,13 @@ internal sealed class OtherFormatTests
             ["--data-dir", Data, "--listen-client-urls", "http://127.0.0.1:0", "--initial-cluster", members]
         );
         await Wait.UntilAsync(() => !serve.IsRunning && serve.Tail().Contains(refusal, StringComparison.Ordinal));
-        CommandRun recover = await CommandRun.OfAsync("recover", Data);
+        foreach (string verb in (string[])["verify", "recover"])
+        {
+            CommandRun run = await CommandRun.OfAsync(verb, Data);
+            Assert.That(run.Code, Is.Not.Zero, verb);
+            Assert.That(run.Output + run.Error, Does.Contain(refusal).And.Not.Contain("damaged"), verb);
+        }
 
-        Assert.That(recover.Output + recover.Error, Does.Contain(refusal).And.Not.Contain("damaged"));
         Assert.That(Files(), Is.EqualTo(before));
     }
 

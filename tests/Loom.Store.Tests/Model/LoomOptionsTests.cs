@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text;
+using Loom.Raft;
 using Loom.Raft.Options;
-using Loom.Store.Options;
+using Loom.Store.Inspection;
+using Loom.Store.Model;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -13,17 +15,57 @@ namespace Loom.Store.Tests.Model;
 /// </summary>
 internal sealed class LoomOptionsTests
 {
-    private static readonly OptionEntry[] Options =
-    [
-        .. OptionProperties.In(typeof(RaftOptionTable)).Where(entry => entry != RaftOptionTable.MaxProposalBytes),
-        .. OptionProperties.In(typeof(StoreOptionTable)),
-    ];
+    private static readonly OptionEntry[] Options = [.. StoreOptionTable.All.Select(row => row.Entry)];
 
     [Test]
     public void Properties_their_comments_and_their_checks_say_what_the_tables_say()
     {
         List<string> differences = OptionProperties.Differences<LoomOptions>(Options, options => options.Errors());
         Assert.That(differences, Is.Empty, string.Join('\n', differences));
+    }
+
+    /// <summary>Method: each setter gets a value that is not the default, and only its own property may change.</summary>
+    [Test]
+    public void Each_row_gets_and_sets_the_property_of_its_name()
+    {
+        foreach (
+            OptionRow row in StoreOptionTable.All.Where(row => row.Entry.Name != nameof(LoomOptions.BackupStorage))
+        )
+        {
+            object value = row switch
+            {
+                OptionRow<string> => "other",
+                OptionRow<bool> => true,
+                OptionRow<int> => 12_345,
+                OptionRow<long> => 12_345L,
+                OptionRow<TimeSpan> => TimeSpan.FromTicks(12_345),
+                OptionRow<PlacementGoal> => PlacementGoal.TwoDatacenters,
+                OptionRow<TlsOptions?> => new TlsOptions(),
+                OptionRow<IReadOnlyList<string>> => new[] { "other" },
+                _ => new InitialMember[] { new("a", "a", MemberRole.Voter, []) },
+            };
+            LoomOptions options = new();
+            Accessor("Set").DynamicInvoke(options, value);
+            Assert.That(
+                typeof(LoomOptions).GetProperty(row.Entry.Name)!.GetValue(options),
+                Is.EqualTo(value),
+                row.Entry.Name
+            );
+            Assert.That(Accessor("Get").DynamicInvoke(options), Is.EqualTo(value), row.Entry.Name);
+
+            Delegate Accessor(string name) => (Delegate)row.GetType().GetProperty(name)!.GetValue(row)!;
+        }
+    }
+
+    [Test]
+    public void A_member_reports_every_option_by_its_name_but_not_the_token()
+    {
+        SortedDictionary<string, string> report = OwnSettings.Of(new LoomOptions { BackupKeep = 3 });
+        Assert.That(report.Keys, Is.EquivalentTo(Options.Select(entry => entry.Name).Except(["ClusterToken"])));
+        Assert.That(
+            (report["BackupKeep"], report["AutopilotFailoverDelay"], report["PeerTls"]),
+            Is.EqualTo(("3", "30 s", "off"))
+        );
     }
 
     [Test]
@@ -44,7 +86,7 @@ internal sealed class LoomOptionsTests
     private static string Page()
     {
         StringBuilder text = new(
-            "# Options of the library\n\nThe properties of `LoomOptions`, which are also the keys of [configuration](../embed/settings.md). A node has flags for most of them: [flags.md](flags.md). Some give only the first value of a [setting of the cluster](../operate/change-settings.md). Made from `RaftOptionTable` and `StoreOptionTable`.\n\nConfiguration takes durations as `5s`, `100ms` or `00:00:05`, and bytes as a plain number.\n\n| option | default | allowed | what it is |\n|---|---|---|---|\n"
+            "# Options of the library\n\nThe properties of `LoomOptions`, which are also the keys of [configuration](../embed/settings.md). A node has flags for most of them: [flags.md](flags.md). Some give only the first value of a [setting of the cluster](../operate/change-settings.md). Made from `StoreOptionTable`.\n\nConfiguration takes durations as `5s`, `100ms` or `00:00:05`, and bytes as a plain number.\n\n| option | default | allowed | what it is |\n|---|---|---|---|\n"
         );
         foreach (OptionEntry entry in Options)
         {

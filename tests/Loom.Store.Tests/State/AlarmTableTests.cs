@@ -159,13 +159,13 @@ internal sealed class AlarmTableTests
             Throws.TypeOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.Corruption)
         );
         byte[] twice = [.. good];
-        twice[^39] = 3; // the second alarm's member: now both are the same
+        twice[^41] = 3; // the second alarm's member: now both are the same
         Assert.That(
             () => MachineState.Decode(twice),
             Throws.TypeOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.Corruption)
         );
         byte[] unknown = [.. good];
-        unknown[^41] = 9; // a kind of a later version
+        unknown[^43] = 9; // a kind of a later version
         Assert.That(
             () => MachineState.Decode(unknown),
             Throws.TypeOf<RaftException>().With.Property("Code").EqualTo(RaftErrorCode.CannotOpen)

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Loom.Raft.Options;
 
-namespace Loom.Store.Options;
+namespace Loom.Store.Model;
 
 /// <summary>The quota and the history as text. Users write it, and the log keeps it: never change its meaning.</summary>
 internal static class SettingText

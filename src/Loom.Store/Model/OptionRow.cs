@@ -1,0 +1,68 @@
+using Loom.Raft;
+using Loom.Raft.Options;
+using Loom.Raft.Tls;
+
+namespace Loom.Store.Model;
+
+/// <summary>One option of <see cref="LoomOptions"/>, as a row of <see cref="StoreOptionTable"/>.</summary>
+/// <param name="Entry">Its name, its default, its bounds and its help.</param>
+/// <param name="Flag">The flag of the node that sets it, without dashes; null: there is none.</param>
+internal abstract record OptionRow(OptionEntry Entry, string? Flag)
+{
+    /// <summary>The flag's text is not simply the value, so the node describes and parses this flag by hand.</summary>
+    public bool HasOwnParser { get; init; }
+
+    /// <summary>The unit of a flag's number that has none: "bytes", "ms" or "s"; null: it is a count, or needs one.</summary>
+    public string? Unit { get; init; }
+
+    /// <summary>The doctor warns if members differ in it. Options that suit a machine may differ.</summary>
+    public bool MustBeAlike { get; init; }
+
+    /// <summary>Reports leave it out, because bug reports carry them.</summary>
+    public bool IsSecret { get; init; }
+
+    /// <summary>Sets the default of a text, a number or a duration. Other options start with their property's value.</summary>
+    public abstract void SetDefault(LoomOptions options);
+
+    /// <summary>A sentence that names the option and the fix; none when the value is within its bounds.</summary>
+    public abstract IEnumerable<string> Errors(LoomOptions options);
+
+    /// <summary>The value, for the reports of a member.</summary>
+    public abstract string Report(LoomOptions options);
+}
+
+/// <summary>A row with the getter and the setter of its property: the native node has no reflection.</summary>
+internal sealed record OptionRow<T>(
+    OptionEntry Entry,
+    Func<LoomOptions, T> Get,
+    Action<LoomOptions, T> Set,
+    string? Flag
+) : OptionRow(Entry, Flag)
+{
+    public override void SetDefault(LoomOptions options)
+    {
+        if (Entry is IOptionValues<T> values)
+        {
+            Set(options, values.Default);
+        }
+    }
+
+    public override IEnumerable<string> Errors(LoomOptions options) =>
+        Entry is IOptionValues<T> values ? values.Errors(Get(options)) : [];
+
+    public override string Report(LoomOptions options) =>
+        Get(options) switch
+        {
+            bool isOn => isOn ? "true" : "false",
+            TimeSpan duration => OptionText.Duration(duration),
+            IEnumerable<string> texts => string.Join(',', texts),
+            IEnumerable<InitialMember> members => string.Join(
+                ',',
+                members.Select(m => $"{m.Name}@{m.Datacenter}={string.Join('|', m.PeerUrls)}")
+            ),
+            TlsOptions tls => $"on, callers need {(TlsCheck.AsksForCertificate(tls) ? "a" : "no")} certificate",
+            null when this is OptionRow<TlsOptions?> => "off",
+            LoomBackupStorage storage => storage.Location,
+            var value => FormattableString.Invariant($"{value}"),
+        };
+}

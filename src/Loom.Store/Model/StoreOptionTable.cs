@@ -1,0 +1,426 @@
+using Loom.Raft.Options;
+
+namespace Loom.Store.Model;
+
+/// <summary>
+/// One row for each option of <see cref="LoomOptions"/>. Defaults, checks, the keys of configuration, the node's flags,
+/// the reports of a member and the pages all loop over <see cref="All"/>. A new option needs its property and a row.
+/// </summary>
+internal static class StoreOptionTable
+{
+    // Constants, because LoomOptions makes them public.
+    public const int LargestRequestBytes = 12 << 20;
+    public const int MostTransactionOperations = 10_000;
+
+    /// <summary>What a <see cref="LoomOptions.QuotaBytes"/> of 0 stands for.</summary>
+    public const long UsualQuotaBytes = 2L << 30;
+
+    // These entries have names, because other code needs their bounds.
+    public static RangeOption<int> MaxRequestBytes { get; } =
+        new(nameof(MaxRequestBytes), 1536 << 10, OptionText.Bytes, "largest request, in bytes")
+        {
+            Least = 1024,
+            Most = LargestRequestBytes,
+        };
+
+    public static RangeOption<int> MaxTransactionOperations { get; } =
+        new(
+            nameof(MaxTransactionOperations),
+            128,
+            OptionText.Count,
+            "most conditions or operations in a list of a transaction"
+        )
+        {
+            Least = 1,
+            Most = MostTransactionOperations,
+        };
+
+    public static RangeOption<TimeSpan> AutoCompactionPeriod { get; } =
+        new(
+            nameof(AutoCompactionPeriod),
+            TimeSpan.FromHours(1),
+            OptionText.Duration,
+            "history that automatic compaction keeps; 0: all"
+        )
+        {
+            Least = TimeSpan.FromSeconds(1),
+            MayBeZero = true,
+        };
+
+    public static IReadOnlyList<OptionRow> All { get; } =
+    [
+        Row(RaftOptionTable.Name, o => o.Name, (o, v) => o.Name = v, "name"),
+        Row(RaftOptionTable.Datacenter, o => o.Datacenter, (o, v) => o.Datacenter = v, "datacenter") with
+        {
+            HasOwnParser = true,
+        },
+        Row(RaftOptionTable.DataDirectory, o => o.DataDirectory, (o, v) => o.DataDirectory = v, "data-dir"),
+        Row(
+            RaftOptionTable.InitialCluster,
+            o => o.InitialCluster,
+            (o, v) => o.InitialCluster = v,
+            "initial-cluster"
+        ) with
+        {
+            HasOwnParser = true,
+        },
+        Row(RaftOptionTable.JoinOnly, o => o.JoinOnly, (o, v) => o.JoinOnly = v, "initial-cluster-state") with
+        {
+            HasOwnParser = true,
+        },
+        Row(RaftOptionTable.Seeds, o => o.Seeds, (o, v) => o.Seeds = v, "seeds") with
+        {
+            HasOwnParser = true,
+        },
+        Row(
+            RaftOptionTable.ClusterToken,
+            o => o.ClusterToken,
+            (o, v) => o.ClusterToken = v,
+            "initial-cluster-token"
+        ) with
+        {
+            IsSecret = true,
+        },
+        Row(
+            RaftOptionTable.ListenPeerUrls,
+            o => o.ListenPeerUrls,
+            (o, v) => o.ListenPeerUrls = v,
+            "listen-peer-urls"
+        ) with
+        {
+            HasOwnParser = true,
+        },
+        Row(RaftOptionTable.PeerTls, o => o.PeerTls, (o, v) => o.PeerTls = v),
+        Row(
+            RaftOptionTable.AdvertiseClientUrls,
+            o => o.AdvertiseClientUrls,
+            (o, v) => o.AdvertiseClientUrls = v,
+            "advertise-client-urls"
+        ) with
+        {
+            HasOwnParser = true,
+        },
+        Row(
+            RaftOptionTable.HeartbeatInterval,
+            o => o.HeartbeatInterval,
+            (o, v) => o.HeartbeatInterval = v,
+            "heartbeat-interval"
+        ) with
+        {
+            Unit = "ms",
+            MustBeAlike = true,
+        },
+        Row(
+            RaftOptionTable.ElectionTimeout,
+            o => o.ElectionTimeout,
+            (o, v) => o.ElectionTimeout = v,
+            "election-timeout"
+        ) with
+        {
+            Unit = "ms",
+            MustBeAlike = true,
+        },
+        Row(RaftOptionTable.PlacementGoal, o => o.PlacementGoal, (o, v) => o.PlacementGoal = v, "placement-goal") with
+        {
+            HasOwnParser = true,
+        },
+        Row(RaftOptionTable.RequestTimeout, o => o.RequestTimeout, (o, v) => o.RequestTimeout = v),
+        Row(
+            RaftOptionTable.AutopilotFailoverDelay,
+            o => o.AutopilotFailoverDelay,
+            (o, v) => o.AutopilotFailoverDelay = v,
+            "autopilot-failover-delay"
+        ) with
+        {
+            MustBeAlike = true,
+        },
+        Row(
+            RaftOptionTable.AutopilotRemovalDelay,
+            o => o.AutopilotRemovalDelay,
+            (o, v) => o.AutopilotRemovalDelay = v,
+            "autopilot-removal-delay"
+        ) with
+        {
+            MustBeAlike = true,
+        },
+        Row(RaftOptionTable.LeaveOnStop, o => o.LeaveOnStop, (o, v) => o.LeaveOnStop = v, "leave-on-stop"),
+        Row(
+            RaftOptionTable.PreferredDatacenters,
+            o => o.PreferredDatacenters,
+            (o, v) => o.PreferredDatacenters = v,
+            "preferred-datacenters"
+        ) with
+        {
+            MustBeAlike = true,
+        },
+        Row(RaftOptionTable.SnapshotCount, o => o.SnapshotCount, (o, v) => o.SnapshotCount = v, "snapshot-count"),
+        Row(
+            RaftOptionTable.SnapshotCatchUpEntries,
+            o => o.SnapshotCatchUpEntries,
+            (o, v) => o.SnapshotCatchUpEntries = v
+        ),
+        Row(
+            RaftOptionTable.SnapshotBytesPerSecond,
+            o => o.SnapshotBytesPerSecond,
+            (o, v) => o.SnapshotBytesPerSecond = v
+        ),
+        Row(
+            new OptionEntry(
+                nameof(LoomOptions.ReadLeases),
+                "false",
+                "members that read take leases, and serve linearizable reads without the network; writes wait for them"
+            ),
+            o => o.ReadLeases,
+            (o, v) => o.ReadLeases = v,
+            "read-leases"
+        ),
+        Row(MaxRequestBytes, o => o.MaxRequestBytes, (o, v) => o.MaxRequestBytes = v, "max-request-bytes") with
+        {
+            HasOwnParser = true,
+        },
+        Row(
+            MaxTransactionOperations,
+            o => o.MaxTransactionOperations,
+            (o, v) => o.MaxTransactionOperations = v,
+            "max-txn-ops"
+        ) with
+        {
+            HasOwnParser = true,
+            MustBeAlike = true,
+        },
+        Row(
+            new RangeOption<long>(
+                nameof(LoomOptions.RecordMemoryBytes),
+                64L << 20,
+                OptionText.Bytes,
+                "memory for the newest records, in bytes; older ones are read from disk"
+            )
+            {
+                Least = 16 << 20,
+            },
+            o => o.RecordMemoryBytes,
+            (o, v) => o.RecordMemoryBytes = v
+        ),
+        Row(
+            new RangeOption<long>(
+                nameof(LoomOptions.QuotaBytes),
+                0,
+                OptionText.Bytes,
+                $"most bytes of keys, values and history; 0: {UsualQuotaBytes >> 30} GiB, negative: no limit"
+            ),
+            o => o.QuotaBytes,
+            (o, v) => o.QuotaBytes = v,
+            "quota-backend-bytes"
+        ) with
+        {
+            Unit = "bytes",
+            MustBeAlike = true,
+        },
+        Row(
+            new RangeOption<long>(
+                nameof(LoomOptions.MinFreeDiskBytes),
+                64L << 20,
+                OptionText.Bytes,
+                "free bytes of the data directory's file system below which this member is short of disk; 0: do not look"
+            )
+            {
+                Least = 0,
+            },
+            o => o.MinFreeDiskBytes,
+            (o, v) => o.MinFreeDiskBytes = v,
+            "min-free-disk-bytes"
+        ) with
+        {
+            Unit = "bytes",
+        },
+        Row(
+            new RangeOption<long>(
+                nameof(LoomOptions.AuditRetentionBytes),
+                0,
+                OptionText.Bytes,
+                "bytes of the audit feed that this member keeps; 0: it records nothing"
+            )
+            {
+                Least = 1 << 20,
+                MayBeZero = true,
+            },
+            o => o.AuditRetentionBytes,
+            (o, v) => o.AuditRetentionBytes = v,
+            "audit-retention-bytes"
+        ) with
+        {
+            Unit = "bytes",
+        },
+        Row(
+            AutoCompactionPeriod,
+            o => o.AutoCompactionPeriod,
+            (o, v) => o.AutoCompactionPeriod = v,
+            "auto-compaction-retention"
+        ) with
+        {
+            HasOwnParser = true,
+            MustBeAlike = true,
+        },
+        Row(
+            new RangeOption<long>(
+                nameof(LoomOptions.AutoCompactionRevisions),
+                0,
+                OptionText.Count,
+                "revisions that automatic compaction keeps, if no period is set; 0: all"
+            )
+            {
+                Least = 0,
+            },
+            o => o.AutoCompactionRevisions,
+            (o, v) => o.AutoCompactionRevisions = v,
+            "auto-compaction-retention"
+        ) with
+        {
+            HasOwnParser = true,
+            MustBeAlike = true,
+        },
+        Row(
+            new TextOption(
+                nameof(LoomOptions.BackupSchedule),
+                "",
+                "when this member writes a backup: an interval such as 6h, or a cron expression in UTC"
+            ),
+            o => o.BackupSchedule,
+            (o, v) => o.BackupSchedule = v,
+            "backup-schedule"
+        ),
+        Row(
+            new TextOption(
+                nameof(LoomOptions.BackupDirectory),
+                "",
+                "folder of the scheduled backups; members may share it"
+            ),
+            o => o.BackupDirectory,
+            (o, v) => o.BackupDirectory = v,
+            "backup-dir"
+        ),
+        Row(
+            new OptionEntry(
+                nameof(LoomOptions.BackupStorage),
+                "null",
+                "another place for the scheduled backups, such as a LoomS3Storage; only code can set it"
+            ),
+            o => o.BackupStorage,
+            (o, v) => o.BackupStorage = v,
+            "backup-url"
+        ) with
+        {
+            HasOwnParser = true,
+        },
+        Row(
+            new TextOption(
+                nameof(LoomOptions.BackupKeyFile),
+                "",
+                "key file that encrypts the scheduled backups; loom backup key makes one"
+            ),
+            o => o.BackupKeyFile,
+            (o, v) => o.BackupKeyFile = v,
+            "backup-key-file"
+        ),
+        Row(
+            new RangeOption<int>(
+                nameof(LoomOptions.BackupKeep),
+                7,
+                OptionText.Count,
+                "how many of its newest scheduled backups this member keeps"
+            )
+            {
+                Least = 1,
+                Most = 10_000,
+            },
+            o => o.BackupKeep,
+            (o, v) => o.BackupKeep = v,
+            "backup-keep"
+        ),
+        Row(
+            new RangeOption<int>(
+                nameof(LoomOptions.BackupKeepDays),
+                0,
+                OptionText.Count,
+                "this member also keeps the newest backup of each of so many days"
+            )
+            {
+                Least = 0,
+                Most = 10_000,
+            },
+            o => o.BackupKeepDays,
+            (o, v) => o.BackupKeepDays = v,
+            "backup-keep-days"
+        ),
+        Row(
+            new RangeOption<TimeSpan>(
+                nameof(LoomOptions.DirectoryLockTimeout),
+                TimeSpan.FromMinutes(2),
+                OptionText.Duration,
+                "how long a host waits for another process to release the data directory; 0: its start fails at once"
+            )
+            {
+                Least = TimeSpan.FromMilliseconds(100),
+                MayBeZero = true,
+            },
+            o => o.DirectoryLockTimeout,
+            (o, v) => o.DirectoryLockTimeout = v
+        ),
+        Row(
+            new RangeOption<TimeSpan>(
+                nameof(LoomOptions.WatchProgressInterval),
+                TimeSpan.FromMinutes(10),
+                OptionText.Duration,
+                "silence after which a watch that asked for progress is told"
+            )
+            {
+                Least = TimeSpan.FromMilliseconds(100),
+                Most = TimeSpan.FromDays(365),
+            },
+            o => o.WatchProgressInterval,
+            (o, v) => o.WatchProgressInterval = v,
+            "watch-progress-notify-interval"
+        ),
+        Row(
+            new RangeOption<TimeSpan>(
+                nameof(LoomOptions.AuthTokenTimeToLive),
+                TimeSpan.FromMinutes(5),
+                OptionText.Duration,
+                "time after its last use in which a token ends"
+            )
+            {
+                Least = TimeSpan.FromSeconds(1),
+                Most = TimeSpan.FromDays(365),
+            },
+            o => o.AuthTokenTimeToLive,
+            (o, v) => o.AuthTokenTimeToLive = v,
+            "auth-token-ttl"
+        ) with
+        {
+            Unit = "s",
+            MustBeAlike = true,
+        },
+        Row(
+            new RangeOption<int>(
+                nameof(LoomOptions.PasswordCost),
+                10,
+                OptionText.Count,
+                "cost of hashing a password; each more doubles the time"
+            )
+            {
+                Least = 4,
+                Most = 31,
+            },
+            o => o.PasswordCost,
+            (o, v) => o.PasswordCost = v,
+            "bcrypt-cost"
+        ),
+    ];
+
+    private static OptionRow<T> Row<T>(
+        OptionEntry entry,
+        Func<LoomOptions, T> get,
+        Action<LoomOptions, T> set,
+        string? flag = null
+    ) => new(entry, get, set, flag);
+}
