@@ -45,7 +45,7 @@ internal static class DashboardJobList
 
     /// <summary>
     /// Claims and marks come first, so one dead job is found among a million that are done. The second family adds what
-    /// has no mark: graphs that run, and jobs that an older version has ended.
+    /// has no mark, such as graphs that run.
     /// </summary>
     private static (JobKeys.Family[], Func<StoredJob, bool>) Search(DashboardCall call, JobKeys keys)
     {

@@ -26,7 +26,7 @@ internal static class SamenessRules
 
     private static IEnumerable<Finding> Settings(ClusterView cluster)
     {
-        foreach (OptionRow row in StoreOptionTable.All.Where(row => row.MustBeAlike))
+        foreach (OptionRow row in StoreOptionTable.All.Where(row => row.Has(OptionTraits.Alike)))
         {
             string option = row.Entry.Name;
             if (

@@ -3,7 +3,6 @@ using Loom.Raft.DataDirectory;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
-using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 

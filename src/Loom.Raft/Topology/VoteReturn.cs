@@ -126,7 +126,7 @@ internal sealed class VoteReturn(long shortDelay, MemberHealth members)
     }
 
     /// <summary>
-    /// A stand-in gives its vote. None may be marked, because members were older or an operator has changed the voters.
+    /// A stand-in gives its vote. None may be marked, because an operator has changed the voters.
     /// Then the voter that is needed least gives its vote, unless an odd number lacks one.
     /// </summary>
     private static VoteMove Return(Configuration current, Member back)

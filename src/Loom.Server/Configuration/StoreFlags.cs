@@ -8,7 +8,7 @@ namespace Loom.Server.Configuration;
 internal static class StoreFlags
 {
     private static IEnumerable<OptionRow> Rows =>
-        StoreOptionTable.All.Where(row => row is { Flag: not null, HasOwnParser: false });
+        StoreOptionTable.All.Where(row => row.Flag is not null && !row.Has(OptionTraits.OwnParser));
 
     public static IReadOnlyList<Setting> All { get; } = [.. Rows.Select(row => Describe(row, row.Flag!))];
 
@@ -49,11 +49,9 @@ internal static class StoreFlags
         };
 
     private static SettingKind KindOf(OptionRow row) =>
-        row.Unit switch
-        {
-            "bytes" => SettingKind.Bytes,
-            "ms" => SettingKind.Milliseconds,
-            "s" => SettingKind.Seconds,
-            _ => row is OptionRow<TimeSpan> ? SettingKind.Duration : SettingKind.Integer,
-        };
+        row.Has(OptionTraits.InBytes) ? SettingKind.Bytes
+        : row.Has(OptionTraits.InMilliseconds) ? SettingKind.Milliseconds
+        : row.Has(OptionTraits.InSeconds) ? SettingKind.Seconds
+        : row is OptionRow<TimeSpan> ? SettingKind.Duration
+        : SettingKind.Integer;
 }

@@ -12,7 +12,7 @@ internal static class OwnSettings
     public static SortedDictionary<string, string> Of(LoomOptions options)
     {
         SortedDictionary<string, string> settings = new(StringComparer.Ordinal);
-        foreach (OptionRow row in StoreOptionTable.All.Where(row => !row.IsSecret))
+        foreach (OptionRow row in StoreOptionTable.All.Where(row => !row.Has(OptionTraits.Secret)))
         {
             settings.Add(row.Entry.Name, row.Report(options));
         }

@@ -7,19 +7,10 @@ namespace Loom.Store.Model;
 /// <summary>One option of <see cref="LoomOptions"/>, as a row of <see cref="StoreOptionTable"/>.</summary>
 /// <param name="Entry">Its name, its default, its bounds and its help.</param>
 /// <param name="Flag">The flag of the node that sets it, without dashes; null: there is none.</param>
-internal abstract record OptionRow(OptionEntry Entry, string? Flag)
+/// <param name="Traits">How flags and reports treat it.</param>
+internal abstract record OptionRow(OptionEntry Entry, string? Flag, OptionTraits Traits)
 {
-    /// <summary>The flag's text is not simply the value, so the node describes and parses this flag by hand.</summary>
-    public bool HasOwnParser { get; init; }
-
-    /// <summary>The unit of a flag's number that has none: "bytes", "ms" or "s"; null: it is a count, or needs one.</summary>
-    public string? Unit { get; init; }
-
-    /// <summary>The doctor warns if members differ in it. Options that suit a machine may differ.</summary>
-    public bool MustBeAlike { get; init; }
-
-    /// <summary>Reports leave it out, because bug reports carry them.</summary>
-    public bool IsSecret { get; init; }
+    public bool Has(OptionTraits trait) => (Traits & trait) != 0;
 
     /// <summary>Sets the default of a text, a number or a duration. Other options start with their property's value.</summary>
     public abstract void SetDefault(LoomOptions options);
@@ -36,8 +27,9 @@ internal sealed record OptionRow<T>(
     OptionEntry Entry,
     Func<LoomOptions, T> Get,
     Action<LoomOptions, T> Set,
-    string? Flag
-) : OptionRow(Entry, Flag)
+    string? Flag,
+    OptionTraits Traits
+) : OptionRow(Entry, Flag, Traits)
 {
     public override void SetDefault(LoomOptions options)
     {

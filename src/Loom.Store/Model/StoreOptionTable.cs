@@ -1,4 +1,6 @@
 using Loom.Raft.Options;
+using static Loom.Raft.Options.RaftOptionTable;
+using static Loom.Store.Model.OptionTraits;
 
 namespace Loom.Store.Model;
 
@@ -49,121 +51,63 @@ internal static class StoreOptionTable
 
     public static IReadOnlyList<OptionRow> All { get; } =
     [
-        Row(RaftOptionTable.Name, o => o.Name, (o, v) => o.Name = v, "name"),
-        Row(RaftOptionTable.Datacenter, o => o.Datacenter, (o, v) => o.Datacenter = v, "datacenter") with
-        {
-            HasOwnParser = true,
-        },
-        Row(RaftOptionTable.DataDirectory, o => o.DataDirectory, (o, v) => o.DataDirectory = v, "data-dir"),
+        Row(Name, o => o.Name, (o, v) => o.Name = v, "name"),
+        Row(Datacenter, o => o.Datacenter, (o, v) => o.Datacenter = v, "datacenter", OwnParser),
+        Row(DataDirectory, o => o.DataDirectory, (o, v) => o.DataDirectory = v, "data-dir"),
+        Row(InitialCluster, o => o.InitialCluster, (o, v) => o.InitialCluster = v, "initial-cluster", OwnParser),
+        Row(JoinOnly, o => o.JoinOnly, (o, v) => o.JoinOnly = v, "initial-cluster-state", OwnParser),
+        Row(Seeds, o => o.Seeds, (o, v) => o.Seeds = v, "seeds", OwnParser),
+        Row(ClusterToken, o => o.ClusterToken, (o, v) => o.ClusterToken = v, "initial-cluster-token", Secret),
+        Row(ListenPeerUrls, o => o.ListenPeerUrls, (o, v) => o.ListenPeerUrls = v, "listen-peer-urls", OwnParser),
+        Row(PeerTls, o => o.PeerTls, (o, v) => o.PeerTls = v),
         Row(
-            RaftOptionTable.InitialCluster,
-            o => o.InitialCluster,
-            (o, v) => o.InitialCluster = v,
-            "initial-cluster"
-        ) with
-        {
-            HasOwnParser = true,
-        },
-        Row(RaftOptionTable.JoinOnly, o => o.JoinOnly, (o, v) => o.JoinOnly = v, "initial-cluster-state") with
-        {
-            HasOwnParser = true,
-        },
-        Row(RaftOptionTable.Seeds, o => o.Seeds, (o, v) => o.Seeds = v, "seeds") with
-        {
-            HasOwnParser = true,
-        },
-        Row(
-            RaftOptionTable.ClusterToken,
-            o => o.ClusterToken,
-            (o, v) => o.ClusterToken = v,
-            "initial-cluster-token"
-        ) with
-        {
-            IsSecret = true,
-        },
-        Row(
-            RaftOptionTable.ListenPeerUrls,
-            o => o.ListenPeerUrls,
-            (o, v) => o.ListenPeerUrls = v,
-            "listen-peer-urls"
-        ) with
-        {
-            HasOwnParser = true,
-        },
-        Row(RaftOptionTable.PeerTls, o => o.PeerTls, (o, v) => o.PeerTls = v),
-        Row(
-            RaftOptionTable.AdvertiseClientUrls,
+            AdvertiseClientUrls,
             o => o.AdvertiseClientUrls,
             (o, v) => o.AdvertiseClientUrls = v,
-            "advertise-client-urls"
-        ) with
-        {
-            HasOwnParser = true,
-        },
+            "advertise-client-urls",
+            OwnParser
+        ),
         Row(
-            RaftOptionTable.HeartbeatInterval,
+            HeartbeatInterval,
             o => o.HeartbeatInterval,
             (o, v) => o.HeartbeatInterval = v,
-            "heartbeat-interval"
-        ) with
-        {
-            Unit = "ms",
-            MustBeAlike = true,
-        },
+            "heartbeat-interval",
+            InMilliseconds | Alike
+        ),
         Row(
-            RaftOptionTable.ElectionTimeout,
+            ElectionTimeout,
             o => o.ElectionTimeout,
             (o, v) => o.ElectionTimeout = v,
-            "election-timeout"
-        ) with
-        {
-            Unit = "ms",
-            MustBeAlike = true,
-        },
-        Row(RaftOptionTable.PlacementGoal, o => o.PlacementGoal, (o, v) => o.PlacementGoal = v, "placement-goal") with
-        {
-            HasOwnParser = true,
-        },
-        Row(RaftOptionTable.RequestTimeout, o => o.RequestTimeout, (o, v) => o.RequestTimeout = v),
+            "election-timeout",
+            InMilliseconds | Alike
+        ),
+        Row(PlacementGoal, o => o.PlacementGoal, (o, v) => o.PlacementGoal = v, "placement-goal", OwnParser),
+        Row(RequestTimeout, o => o.RequestTimeout, (o, v) => o.RequestTimeout = v),
         Row(
-            RaftOptionTable.AutopilotFailoverDelay,
+            AutopilotFailoverDelay,
             o => o.AutopilotFailoverDelay,
             (o, v) => o.AutopilotFailoverDelay = v,
-            "autopilot-failover-delay"
-        ) with
-        {
-            MustBeAlike = true,
-        },
+            "autopilot-failover-delay",
+            Alike
+        ),
         Row(
-            RaftOptionTable.AutopilotRemovalDelay,
+            AutopilotRemovalDelay,
             o => o.AutopilotRemovalDelay,
             (o, v) => o.AutopilotRemovalDelay = v,
-            "autopilot-removal-delay"
-        ) with
-        {
-            MustBeAlike = true,
-        },
-        Row(RaftOptionTable.LeaveOnStop, o => o.LeaveOnStop, (o, v) => o.LeaveOnStop = v, "leave-on-stop"),
+            "autopilot-removal-delay",
+            Alike
+        ),
+        Row(LeaveOnStop, o => o.LeaveOnStop, (o, v) => o.LeaveOnStop = v, "leave-on-stop"),
         Row(
-            RaftOptionTable.PreferredDatacenters,
+            PreferredDatacenters,
             o => o.PreferredDatacenters,
             (o, v) => o.PreferredDatacenters = v,
-            "preferred-datacenters"
-        ) with
-        {
-            MustBeAlike = true,
-        },
-        Row(RaftOptionTable.SnapshotCount, o => o.SnapshotCount, (o, v) => o.SnapshotCount = v, "snapshot-count"),
-        Row(
-            RaftOptionTable.SnapshotCatchUpEntries,
-            o => o.SnapshotCatchUpEntries,
-            (o, v) => o.SnapshotCatchUpEntries = v
+            "preferred-datacenters",
+            Alike
         ),
-        Row(
-            RaftOptionTable.SnapshotBytesPerSecond,
-            o => o.SnapshotBytesPerSecond,
-            (o, v) => o.SnapshotBytesPerSecond = v
-        ),
+        Row(SnapshotCount, o => o.SnapshotCount, (o, v) => o.SnapshotCount = v, "snapshot-count"),
+        Row(SnapshotCatchUpEntries, o => o.SnapshotCatchUpEntries, (o, v) => o.SnapshotCatchUpEntries = v),
+        Row(SnapshotBytesPerSecond, o => o.SnapshotBytesPerSecond, (o, v) => o.SnapshotBytesPerSecond = v),
         Row(
             new OptionEntry(
                 nameof(LoomOptions.ReadLeases),
@@ -174,20 +118,14 @@ internal static class StoreOptionTable
             (o, v) => o.ReadLeases = v,
             "read-leases"
         ),
-        Row(MaxRequestBytes, o => o.MaxRequestBytes, (o, v) => o.MaxRequestBytes = v, "max-request-bytes") with
-        {
-            HasOwnParser = true,
-        },
+        Row(MaxRequestBytes, o => o.MaxRequestBytes, (o, v) => o.MaxRequestBytes = v, "max-request-bytes", OwnParser),
         Row(
             MaxTransactionOperations,
             o => o.MaxTransactionOperations,
             (o, v) => o.MaxTransactionOperations = v,
-            "max-txn-ops"
-        ) with
-        {
-            HasOwnParser = true,
-            MustBeAlike = true,
-        },
+            "max-txn-ops",
+            OwnParser | Alike
+        ),
         Row(
             new RangeOption<long>(
                 nameof(LoomOptions.RecordMemoryBytes),
@@ -210,12 +148,9 @@ internal static class StoreOptionTable
             ),
             o => o.QuotaBytes,
             (o, v) => o.QuotaBytes = v,
-            "quota-backend-bytes"
-        ) with
-        {
-            Unit = "bytes",
-            MustBeAlike = true,
-        },
+            "quota-backend-bytes",
+            InBytes | Alike
+        ),
         Row(
             new RangeOption<long>(
                 nameof(LoomOptions.MinFreeDiskBytes),
@@ -228,11 +163,9 @@ internal static class StoreOptionTable
             },
             o => o.MinFreeDiskBytes,
             (o, v) => o.MinFreeDiskBytes = v,
-            "min-free-disk-bytes"
-        ) with
-        {
-            Unit = "bytes",
-        },
+            "min-free-disk-bytes",
+            InBytes
+        ),
         Row(
             new RangeOption<long>(
                 nameof(LoomOptions.AuditRetentionBytes),
@@ -246,21 +179,16 @@ internal static class StoreOptionTable
             },
             o => o.AuditRetentionBytes,
             (o, v) => o.AuditRetentionBytes = v,
-            "audit-retention-bytes"
-        ) with
-        {
-            Unit = "bytes",
-        },
+            "audit-retention-bytes",
+            InBytes
+        ),
         Row(
             AutoCompactionPeriod,
             o => o.AutoCompactionPeriod,
             (o, v) => o.AutoCompactionPeriod = v,
-            "auto-compaction-retention"
-        ) with
-        {
-            HasOwnParser = true,
-            MustBeAlike = true,
-        },
+            "auto-compaction-retention",
+            OwnParser | Alike
+        ),
         Row(
             new RangeOption<long>(
                 nameof(LoomOptions.AutoCompactionRevisions),
@@ -273,12 +201,9 @@ internal static class StoreOptionTable
             },
             o => o.AutoCompactionRevisions,
             (o, v) => o.AutoCompactionRevisions = v,
-            "auto-compaction-retention"
-        ) with
-        {
-            HasOwnParser = true,
-            MustBeAlike = true,
-        },
+            "auto-compaction-retention",
+            OwnParser | Alike
+        ),
         Row(
             new TextOption(
                 nameof(LoomOptions.BackupSchedule),
@@ -307,11 +232,9 @@ internal static class StoreOptionTable
             ),
             o => o.BackupStorage,
             (o, v) => o.BackupStorage = v,
-            "backup-url"
-        ) with
-        {
-            HasOwnParser = true,
-        },
+            "backup-url",
+            OwnParser
+        ),
         Row(
             new TextOption(
                 nameof(LoomOptions.BackupKeyFile),
@@ -394,12 +317,9 @@ internal static class StoreOptionTable
             },
             o => o.AuthTokenTimeToLive,
             (o, v) => o.AuthTokenTimeToLive = v,
-            "auth-token-ttl"
-        ) with
-        {
-            Unit = "s",
-            MustBeAlike = true,
-        },
+            "auth-token-ttl",
+            InSeconds | Alike
+        ),
         Row(
             new RangeOption<int>(
                 nameof(LoomOptions.PasswordCost),
@@ -421,6 +341,7 @@ internal static class StoreOptionTable
         OptionEntry entry,
         Func<LoomOptions, T> get,
         Action<LoomOptions, T> set,
-        string? flag = null
-    ) => new(entry, get, set, flag);
+        string? flag = null,
+        OptionTraits traits = None
+    ) => new(entry, get, set, flag, traits);
 }

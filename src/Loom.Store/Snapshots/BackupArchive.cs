@@ -81,7 +81,7 @@ internal static class BackupArchive
         if (format != Format)
         {
             throw RaftException.CannotOpen(
-                $"The backup has format {format} and this version of Loom reads only {Format}, so nothing was changed: use the version that made it."
+                $"The backup has format {format} and this version of Loom reads only {Format}: use the version that made it."
             );
         }
     }
