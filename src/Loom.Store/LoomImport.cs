@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
 using Loom.Store.Model;

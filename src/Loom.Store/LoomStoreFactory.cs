@@ -1,6 +1,5 @@
 using System.Numerics;
 using Loom.Raft;
-using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Raft.Tls;
 using Loom.Store.Apply;

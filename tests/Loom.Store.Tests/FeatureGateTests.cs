@@ -3,7 +3,6 @@ using Loom.Store.Apply;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Replica;
-using Loom.Store.State;
 using Loom.Testing.Storage;
 using Loom.TestSupport;
 using NUnit.Framework;

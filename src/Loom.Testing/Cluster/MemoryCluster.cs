@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Raft.Model;
 using Loom.Store;
 using Loom.Testing.Clock;
 

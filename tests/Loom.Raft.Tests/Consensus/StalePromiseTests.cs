@@ -1,5 +1,4 @@
 using Loom.Raft.Consensus;
-using Loom.Raft.Model;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Consensus;

@@ -1,5 +1,4 @@
 using Loom.Raft.Consensus.Membership;
-using Loom.Raft.Host;
 using Loom.Raft.Tests.Topology;
 using Loom.Raft.Topology;
 using Loom.TestSupport;

@@ -1,6 +1,5 @@
 using Loom.Raft.Consensus;
 using Loom.Raft.Consensus.Membership;
-using Loom.Raft.Model;
 using Loom.Raft.Topology;
 using NUnit.Framework;
 

@@ -1,4 +1,3 @@
-using Loom.Raft.Model;
 using Loom.Raft.Topology;
 using Loom.TestSupport;
 using NUnit.Framework;

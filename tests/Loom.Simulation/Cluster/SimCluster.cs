@@ -1,7 +1,6 @@
 using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Log;
-using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Simulation.Checkers;

@@ -1,5 +1,4 @@
 using Loom.Raft;
-using Loom.Raft.Model;
 using Loom.Store.Tests.Events;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Loom.Store.State;
 using Loom.Store.Storage;
 using Loom.TestSupport;
