@@ -20,7 +20,8 @@ internal sealed class Provisioner(Provisioning provisioning, HttpClient cloud, I
 
     public async Task RunAsync(SetState payload, JobClaim job, CancellationToken cancellationToken) =>
         await job.CompleteAsync(
-            t => t.Update(provisioning.Clusters, payload.Cluster, old => old! with { State = payload.State }),
+            async t =>
+                await t.UpdateAsync(provisioning.Clusters, payload.Cluster, old => old! with { State = payload.State }),
             cancellationToken
         );
 }

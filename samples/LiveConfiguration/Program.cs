@@ -20,7 +20,7 @@ app.MapGet("/offer", (IOptionsMonitor<Offer> offer) => offer.CurrentValue);
 // A real application lets only its operators call these two.
 app.MapPut("/offer", async (Offer offer, ILoomStore store, CancellationToken ct) =>
 {
-    await store.TransactAsync(
+    await store.CommitAsync(
         t => t.Put("config/Offer/Banner", offer.Banner).Put("config/Offer/Percent", $"{offer.Percent}"),
         ct
     );

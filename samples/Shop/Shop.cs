@@ -28,10 +28,10 @@ internal sealed class Shop(ILoomStore store)
         {
             // All three writes or none. Revision 0 means: only if the store has no order with this id.
             TransactionResult result = await store.CommitAsync(
-                t =>
+                async t =>
                 {
                     t.PutIfUnchanged(Orders, id, order, expected: default);
-                    t.Update(Stock, order.Item, old => Take(old, order.Count));
+                    await t.UpdateAsync(Stock, order.Item, old => Take(old, order.Count));
                     Mails.Enqueue(t, order);
                 },
                 ct

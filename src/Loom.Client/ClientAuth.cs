@@ -64,20 +64,6 @@ internal sealed class ClientAuth(CallerCalls calls) : ILoomAuth
         CancellationToken cancellationToken
     ) => AuthenticateAsync(user, password, cancellationToken);
 
-    public ValueTask<AuthStatus> CheckPasswordAsync(
-        string user,
-        string password,
-        string origin,
-        CancellationToken cancellationToken
-    ) => throw CallerCalls.NotSupported("check a password without a login", "AuthenticateAsync");
-
-    public ValueTask<AuthStatus> CheckPasswordLocallyAsync(
-        string user,
-        string password,
-        string origin,
-        CancellationToken cancellationToken
-    ) => CheckPasswordAsync(user, password, origin, cancellationToken);
-
     public ValueTask<Revision> AddUserAsync(string name, string? password, CancellationToken cancellationToken) =>
         ChangeAsync(
             new Wire.AuthUserAddRequest

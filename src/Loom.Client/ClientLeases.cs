@@ -1,13 +1,19 @@
+using System.Diagnostics.Metrics;
 using Loom.Client.Calls;
 using Loom.Client.Protos;
 using Loom.Store;
+using Loom.Store.Model;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Client;
 
 /// <summary>The calls of <see cref="ILoomLeases"/> through a server. A lease belongs to the cluster, so any server renews it.</summary>
-internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
+internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases, IStorePart
 {
+    public object Shared => calls.Core;
+
+    public Meter Meter => calls.Core.Meter;
+
     public async ValueTask<LeaseGrant> GrantAsync(
         TimeSpan timeToLive,
         long id = 0,
@@ -17,7 +23,7 @@ internal sealed class ClientLeases(CallerCalls calls) : ILoomLeases
         // Drawn here, so that each attempt names the same lease.
         Wire.LeaseGrantRequest grant = new()
         {
-            ID = id != 0 ? id : LoomLeases.DrawId(),
+            ID = id != 0 ? id : LeaseIds.Draw(),
             TTL = (long)Math.Ceiling(timeToLive.TotalSeconds),
         };
         WriteResponse response = await calls

@@ -1,15 +1,15 @@
-using System.ComponentModel;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using Loom.Client;
 using Loom.Client.Calls;
 using Loom.Client.Options;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
-using Loom.Store;
 using Loom.Store.Model;
-using Loom.Store.Rules;
 using Loom.Store.Transactions;
-using Loom.Store.Watch;
+using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Client;
+namespace Loom.Store;
 
 /// <summary>
 /// The store for a program without a replica. It calls one server over gRPC, and takes another when that one fails.
@@ -20,7 +20,7 @@ namespace Loom.Client;
 /// A write is applied once, also when the client repeats it at another server. Writes of one key keep the order of
 /// their calls. Each read sees all that the client has written or read before, also a local one.
 /// A call fails with NoQuorum if no server is reached within <see cref="LoomClientOptions.RequestTimeout"/>.
-/// Changes of members and settings, hashes, alarms, backups and diagnostics throw <see cref="NotSupportedException"/>.
+/// The calls of an operator are on a replica (<c>ILoomReplica</c>), and in the command <c>loom</c>.
 /// </remarks>
 public sealed class LoomClient : ILoomStore, IStoreView
 {
@@ -44,30 +44,31 @@ public sealed class LoomClient : ILoomStore, IStoreView
         calls = new CallerCalls(new ClientCore(new ClientSettings(options)), credentials, isView: false);
     }
 
+    /// <summary>Makes a client with the default options. It connects at its first call.</summary>
+    /// <param name="endpoints">The URLs of some servers, such as <c>http://loom:2379</c>. Separate several with commas.</param>
+    /// <exception cref="LoomException">CannotOpen: one is no address.</exception>
+    [OverloadResolutionPriority(-1)]
+    public LoomClient(string endpoints)
+        : this(new LoomClientOptions { Endpoints = LoomClientOptions.Split(endpoints) }) { }
+
     private LoomClient(CallerCalls calls) => this.calls = calls;
 
     /// <inheritdoc/>
     public ILoomLeases Leases => field ??= new ClientLeases(calls);
 
-    /// <summary>Only <see cref="ILoomCluster.Members"/> works. It blocks the thread for a round trip.</summary>
-    public ILoomCluster Cluster => field ??= new ClientCluster(calls);
-
     /// <summary>Users, roles and tokens. A change is not repeated after a lost response: its outcome is unknown then.</summary>
     public ILoomAuth Auth => field ??= new ClientAuth(calls);
-
-    /// <summary>Compaction, and the status of the client's server. The status needs a known user.</summary>
-    public ILoomMaintenance Maintenance => field ??= new ClientMaintenance(calls);
-
-    /// <summary>Its calls throw <see cref="NotSupportedException"/>. The command <c>loom</c> has them.</summary>
-    public ILoomDiagnostics Diagnostics => new ClientDiagnostics();
 
     /// <inheritdoc/>
     public TimeProvider Time => TimeProvider.System;
 
+    /// <inheritdoc/>
+    public JsonSerializerOptions? JsonOptions => calls.Core.Settings.JsonOptions;
+
     /// <summary>For tests, and for calls of other services.</summary>
     internal CallerCalls Calls => calls;
 
-    object IStorePart.Shared => calls.Core;
+    object IStoreView.Shared => calls.Core;
 
     bool IStoreView.IsView => calls.IsView;
 
@@ -87,7 +88,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     {
         ArgumentNullException.ThrowIfNull(put);
         TransactionReads.ThrowIfInside(this);
-        ThrowIf(RequestChecks.Check(put));
+        ThrowIf(OperationChecks.Check(put));
         WriteResponse response = await calls
             .WriteAsync(new StoreWrite { Put = ClientTranslation.Request(put) }, cancellationToken)
             .ConfigureAwait(false);
@@ -102,7 +103,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     {
         ArgumentNullException.ThrowIfNull(delete);
         TransactionReads.ThrowIfInside(this);
-        ThrowIf(RequestChecks.Check(delete));
+        ThrowIf(OperationChecks.Check(delete));
         StoreWrite write = new() { Delete = ClientTranslation.Request(delete), MaxBytes = delete.MaxBytes };
         WriteResponse response = await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false);
         return ClientTranslation.Result(response.Delete, new Revision(response.Revision), response.Deduplicated);
@@ -121,7 +122,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     )
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        ThrowIf(RequestChecks.CheckForm(transaction, OperationLimits.OfLog));
+        ThrowIf(OperationChecks.CheckForm(transaction, OperationLimits.OfLog));
         if (!transaction.IsReadOnly)
         {
             TransactionReads.ThrowIfInside(this);
@@ -132,7 +133,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
 
         if (TransactionReads.Current is { } running)
         {
-            return running.Transact(this, transaction, new Revision(calls.Core.Seen.Number));
+            return await running.TransactAsync(this, transaction).ConfigureAwait(false);
         }
 
         ReadRequest read = new() { Txn = ClientTranslation.Request(transaction), MaxBytes = transaction.MaxBytes };
@@ -141,19 +142,6 @@ public sealed class LoomClient : ILoomStore, IStoreView
             .ConfigureAwait(false);
         return ClientTranslation.Result(response.Txn, new Revision(response.Revision));
     }
-
-    /// <inheritdoc/>
-    public ValueTask<TransactionResult> TransactAsync(
-        Action<TransactionBuilder> build,
-        CancellationToken cancellationToken = default
-    ) => TransactAsync(TransactionBuilder.Run(build), null, cancellationToken);
-
-    /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>
-    [Obsolete(TransactionBuilder.NotAsync, error: true), EditorBrowsable(EditorBrowsableState.Never)]
-    public ValueTask<TransactionResult> TransactAsync(
-        Func<TransactionBuilder, Task> build,
-        CancellationToken cancellationToken = default
-    ) => throw new NotSupportedException(TransactionBuilder.NotAsync);
 
     /// <inheritdoc/>
     public async ValueTask<KeyValue?> GetAsync(
@@ -174,11 +162,10 @@ public sealed class LoomClient : ILoomStore, IStoreView
     )
     {
         ArgumentNullException.ThrowIfNull(query);
-        ThrowIf(RequestChecks.Check(query));
-        TransactionReads.HasReadOnThread = true;
+        ThrowIf(OperationChecks.Check(query));
         if (TransactionReads.Current is { } running)
         {
-            return running.Range(this, query);
+            return await running.RangeAsync(this, query).ConfigureAwait(false);
         }
 
         ReadRequest read = new() { Range = ClientTranslation.Request(query), MaxBytes = query.MaxBytes };
@@ -189,8 +176,50 @@ public sealed class LoomClient : ILoomStore, IStoreView
     /// <inheritdoc/>
     public async ValueTask<Revision> ReadBarrierAsync(CancellationToken cancellationToken = default)
     {
-        Revision now = await RevisionAsync(ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        Revision now = new(
+            (
+                await calls.ReadAsync(new(), ReadConsistency.Linearizable, cancellationToken).ConfigureAwait(false)
+            ).Revision
+        );
         return TransactionReads.Current?.Pin(this, now) ?? now;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default)
+    {
+        InfoResponse response = await calls
+            .CallAsync(
+                CallKind.Read,
+                new InfoRequest { MinRevision = calls.Core.Seen.Number },
+                static (server, request, options) => server.Data.InfoAsync(request, options),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        return new StoreInfo
+        {
+            Revision = calls.See(response.Revision),
+            Epoch = response.Epoch,
+            ClusterTime = TimeSpan.FromMicroseconds(response.ClusterMicroseconds),
+            Datacenter = calls.Core.Settings.Datacenter ?? "",
+            HasQuorum = response.HasQuorum,
+        };
+    }
+
+    /// <summary>Discards the history before a revision, on all members. Returns the current revision.</summary>
+    /// <param name="revision">The oldest revision that stays readable.</param>
+    /// <param name="physical">Wait until the client's server has freed the memory.</param>
+    /// <param name="cancellationToken">Stops the waiting, not the compaction.</param>
+    public async ValueTask<Revision> CompactAsync(
+        Revision revision,
+        bool physical = false,
+        CancellationToken cancellationToken = default
+    )
+    {
+        StoreWrite write = new()
+        {
+            Compact = new() { Revision = revision.Number, Physical = physical },
+        };
+        return new Revision((await calls.WriteAsync(write, cancellationToken).ConfigureAwait(false)).Revision);
     }
 
     /// <inheritdoc cref="WatchAsync(WatchQuery, CancellationToken)"/>
@@ -204,9 +233,11 @@ public sealed class LoomClient : ILoomStore, IStoreView
     /// Watches as a replica does: each event once, in order. It goes on at the next server, and waits while there is none.
     /// </summary>
     /// <remarks>
-    /// Without a first revision, this call blocks the thread for a round trip. So no change after the call is missed.
+    /// Without a first revision, the client asks its server for one, and its later calls wait for the response. So the
+    /// watch has each change that the client makes or reads after this call. To see all that another process does from now
+    /// on, await <see cref="ReadBarrierAsync"/> and begin after its revision.
     /// </remarks>
-    /// <exception cref="LoomException">At once: the query can never work, or that round trip has failed.</exception>
+    /// <exception cref="LoomException">At once: the query can never work. While reading: the first revision was not received.</exception>
     public IAsyncEnumerable<WatchBatch> WatchAsync(WatchQuery query, CancellationToken cancellationToken = default)
     {
         calls.ThrowIfDisposed();
@@ -216,28 +247,26 @@ public sealed class LoomClient : ILoomStore, IStoreView
             throw TransactionErrors.Unprotected("a watch");
         }
 
-        if (query.From.Number == 0)
-        {
-            Revision now = RevisionAsync(ReadConsistency.Local, cancellationToken).AsTask().GetAwaiter().GetResult();
-            query = query with { From = now.Next };
-        }
-
-        return new ResumingWatch(calls.Core, calls.Credentials, ClientTranslation.Request(query)).ReadAsync(
-            cancellationToken
-        );
+        Wire.WatchCreateRequest request = ClientTranslation.Request(query);
+        return query.From.Number == 0
+            ? WatchAfterAsync(calls.BeginWatchAsync(cancellationToken), request, cancellationToken)
+            : new ResumingWatch(calls.Core, calls.Credentials, request).ReadAsync(cancellationToken);
     }
 
     /// <summary>
     /// The same client with the token of another caller, or without any rights. The view shares the connection and the
     /// session, and owns nothing.
     /// </summary>
-    /// <exception cref="NotSupportedException">The identity is a user's name: a server takes no client's word for that.</exception>
+    /// <exception cref="ArgumentException">The identity is a user's name. A server accepts only a token from a client.</exception>
     public ILoomStore As(LoomIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(identity);
         if (identity.Token is null && identity != LoomIdentity.Anonymous)
         {
-            throw CallerCalls.NotSupported("call as a user by name", "LoomIdentity.OfToken");
+            throw new ArgumentException(
+                "A server accepts no user's name from a client without proof. Use LoomIdentity.OfToken.",
+                nameof(identity)
+            );
         }
 
         // Without any token, the call would have the rights of the client's certificate.
@@ -259,6 +288,20 @@ public sealed class LoomClient : ILoomStore, IStoreView
         }
     }
 
-    private async ValueTask<Revision> RevisionAsync(ReadConsistency consistency, CancellationToken token) =>
-        new((await calls.ReadAsync(new ReadRequest(), consistency, token).ConfigureAwait(false)).Revision);
+    private async IAsyncEnumerable<WatchBatch> WatchAfterAsync(
+        Task<Revision> now,
+        Wire.WatchCreateRequest request,
+        [EnumeratorCancellation] CancellationToken token
+    )
+    {
+        request.StartRevision = (await now.WaitAsync(token).ConfigureAwait(false)).Next.Number;
+        await foreach (
+            WatchBatch batch in new ResumingWatch(calls.Core, calls.Credentials, request)
+                .ReadAsync(token)
+                .ConfigureAwait(false)
+        )
+        {
+            yield return batch;
+        }
+    }
 }

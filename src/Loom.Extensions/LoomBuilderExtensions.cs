@@ -18,7 +18,7 @@ public static class LoomBuilderExtensions
     /// </summary>
     /// <remarks>
     /// Setting an entry is one write, flushed on a majority of the voters. Key and value must fit
-    /// <see cref="LoomOptions.MaxRequestBytes"/>. Errors are those of the store: <see cref="LoomException"/>. The clock is
+    /// <c>LoomOptions.MaxRequestBytes</c>. Errors are those of the store: <see cref="LoomException"/>. The clock is
     /// the host's <see cref="TimeProvider"/>, unless the store has one of its own (<see cref="ILoomStore.Time"/>).
     /// </remarks>
     /// <param name="builder">The store.</param>

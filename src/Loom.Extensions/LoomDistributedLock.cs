@@ -1,6 +1,7 @@
 using Loom.Store;
 using Medallion.Threading;
 
+#pragma warning disable RS0030 // IDistributedLock has synchronous members, and only those block.
 namespace Loom.Extensions;
 
 /// <summary>

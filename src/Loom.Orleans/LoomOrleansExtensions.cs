@@ -62,7 +62,7 @@ public static class LoomOrleansExtensions
 
     /// <summary>Keeps the state of grains in the store, one key for each state.</summary>
     /// <remarks>
-    /// A write that returns is flushed on a majority of the voters. A state must fit <see cref="LoomOptions.MaxRequestBytes"/>.
+    /// A write that returns is flushed on a majority of the voters. A state must fit <c>LoomOptions.MaxRequestBytes</c>.
     /// A write over a state that has changed since it was read throws <see cref="InconsistentStateException"/>. Other errors
     /// are the store's, and no write is repeated.
     /// </remarks>

@@ -1,4 +1,6 @@
 using System.Security.Cryptography;
+using Loom.Platform;
+using Loom.Platform.Tls;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Host;
 using Loom.Raft.Model;
@@ -6,7 +8,6 @@ using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
 using Loom.Raft.Snapshots;
-using Loom.Raft.Tls;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -118,7 +119,7 @@ public sealed class RaftNode : IRaftNode
             return new TlsFiles(
                 options.PeerTls,
                 static () => MonotonicClock.Nanoseconds,
-                (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Raft.Tls")
+                (options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Platform.Tls")
             );
         }
         catch (TlsFileException e)

@@ -7,7 +7,7 @@ using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.SecurityToken;
-using Loom.Raft.Options;
+using Loom.Platform;
 
 namespace Loom.S3;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Loom.Raft.Options;
+using Loom.Platform;
 
 namespace Loom.S3;
 

@@ -3,14 +3,11 @@ using Loom.Raft;
 namespace Loom.Store;
 
 /// <summary>
-/// An operator's calls: status, compaction, hashes, alarms and backups. "This replica" is the member that serves the call.
+/// An operator's calls: compaction, hashes, alarms and backups. "This replica" is the member that serves the call.
 /// </summary>
 /// <remarks>Errors are those of <see cref="ILoomStore"/>. Later versions may add members to this interface.</remarks>
 public interface ILoomMaintenance
 {
-    /// <summary>The state of this replica, as <see cref="ILoomReplica.Status"/>. It needs no quorum and no permission.</summary>
-    ValueTask<LoomStatus> StatusAsync(CancellationToken cancellationToken = default);
-
     /// <summary>
     /// Discards history up to a revision, as etcd's Compact. With <paramref name="physical"/> it waits until this
     /// replica's index has let go of it, so that its memory is free. Disk space comes back later, in the background.

@@ -1,33 +1,26 @@
-using System.Buffers;
-
 namespace Loom.Store;
 
 /// <summary>
-/// A store whose data is in this process, so it also reads without waiting. Every member of the cluster, standbys too,
+/// A replica in this process, with the calls of an operator. Every member of the cluster, standbys too,
 /// takes writes and serves reads in every mode.
 /// </summary>
 /// <remarks><see cref="Status"/> can still be read after the store was disposed of. Later versions may add members to this interface.</remarks>
-public interface ILoomReplica : ILoomStore
+public interface ILoomReplica : ILoomLocalStore
 {
-    /// <summary>Reads this replica, now. Synchronous; a cold record costs a disk read.</summary>
-    KeyValue? Get(ReadOnlyMemory<byte> key);
-
-    /// <summary>Reads as <see cref="Get"/> does, and copies the value into the caller's buffer.</summary>
-    /// <remarks>
-    /// It allocates nothing if the record is in memory, and key and value together have at most 16,000 bytes. The store of
-    /// a user (<see cref="ILoomStore.As"/>) allocates as <see cref="Get"/> does.
-    /// </remarks>
-    /// <param name="key">The key.</param>
-    /// <param name="value">The value is appended here. Nothing is written if the key is missing or the read fails.</param>
-    /// <param name="modRevision">The revision that wrote the value; 0 if the key is missing.</param>
-    /// <returns>Whether the key exists.</returns>
-    bool TryGet(ReadOnlyMemory<byte> key, IBufferWriter<byte> value, out Revision modRevision);
-
-    /// <summary>Range over this replica's applied state, now.</summary>
-    RangeResult Range(RangeQuery query);
-
     /// <summary>The state of this replica at one moment. It needs no permission.</summary>
     LoomStatus Status { get; }
+
+    /// <summary>The members of the cluster, and how they change.</summary>
+    ILoomCluster Cluster { get; }
+
+    /// <inheritdoc cref="ILoomStore.Auth"/>
+    new ILoomReplicaAuth Auth { get; }
+
+    /// <summary>Compaction, hashes, alarms and backups.</summary>
+    ILoomMaintenance Maintenance { get; }
+
+    /// <summary>Events, the audit feed, and where the time of writes went.</summary>
+    ILoomDiagnostics Diagnostics { get; }
 
     /// <inheritdoc cref="ILoomStore.As"/>
     new ILoomReplica As(LoomIdentity identity);

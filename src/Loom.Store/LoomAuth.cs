@@ -9,7 +9,7 @@ using Loom.Store.State;
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomAuth"/> for one caller.</summary>
-internal sealed class LoomAuth(CallerAccess access) : ILoomAuth
+internal sealed class LoomAuth(CallerAccess access) : ILoomReplicaAuth
 {
     private const int MaxTries = 8;
     private const string Letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";

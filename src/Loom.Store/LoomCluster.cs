@@ -7,10 +7,8 @@ using Loom.Store.Model;
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomCluster"/> for one caller.</summary>
-internal sealed class LoomCluster(CallerAccess access) : ILoomCluster, IStorePart
+internal sealed class LoomCluster(CallerAccess access) : ILoomCluster
 {
-    public object Shared => access.Replica;
-
     public IReadOnlyList<Member> Members => access.Replica.Status.Configuration.Members;
 
     public IReadOnlyList<ClusterSetting> Settings

@@ -1,16 +1,17 @@
 using System.Collections.Immutable;
-using System.Security.Cryptography;
+using System.Diagnostics.Metrics;
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Replica;
 using Loom.Store.State;
 
 namespace Loom.Store;
 
 /// <summary>The calls of <see cref="ILoomLeases"/> for one caller.</summary>
-internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
+internal sealed class LoomLeases(CallerAccess access) : ILoomLeases, IStorePart
 {
     private readonly LoomStateMachine machine = access.Replica.Machine;
     private readonly LeaseRenewals renewals = access.Replica.Renewals;
@@ -27,7 +28,7 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
         long seconds = Math.Max(leastSeconds, (long)Math.Ceiling(timeToLive.TotalSeconds));
         while (true)
         {
-            long chosen = id != 0 ? id : DrawId();
+            long chosen = id != 0 ? id : LeaseIds.Draw();
             try
             {
                 ProposalResult response = await access
@@ -133,9 +134,9 @@ internal sealed class LoomLeases(CallerAccess access) : ILoomLeases
             : new LeaseRenewal(new Revision(machine.ServingKeys.Revision), id, TimeSpan.Zero);
     }
 
-    /// <summary>A random, positive id: no other caller draws the same one.</summary>
-    public static long DrawId() =>
-        Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
+    public object Shared => access.Replica;
+
+    public Meter? Meter => access.Replica.Meter;
 
     /// <summary>
     /// Leases tell of the keys that are attached to them: who asks must be allowed to read all of those.

@@ -1,21 +1,15 @@
 using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Commands;
-using Loom.Store.Diagnostics;
 using Loom.Store.Maintenance;
 using Loom.Store.Replica;
 
 namespace Loom.Store;
 
 /// <summary>The maintenance calls of one caller.</summary>
-internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance, IMeasuresJobs
+internal sealed class LoomMaintenance(CallerAccess access) : ILoomMaintenance
 {
     private static readonly TimeSpan TrimPause = TimeSpan.FromMilliseconds(20);
-
-    public JobMetrics? JobMetrics => access.Replica.JobMetrics;
-
-    public ValueTask<LoomStatus> StatusAsync(CancellationToken cancellationToken = default) =>
-        new(access.Replica.Status);
 
     public async ValueTask<Revision> CompactAsync(
         Revision revision,

@@ -1,9 +1,7 @@
 using System.Buffers;
 using Loom.Store.Access;
-using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Reads;
-using Loom.Store.Rules;
 using Loom.Store.State;
 
 namespace Loom.Store;
@@ -16,7 +14,6 @@ public sealed partial class LoomStore
     public KeyValue? Get(ReadOnlyMemory<byte> key)
     {
         CallerAccess caller = AccessForGet(key);
-        TransactionReads.HasReadOnThread = true;
 
         // To check a caller, the revision of what was read must be known: a range tells it.
         return caller.Trusts && TransactionReads.Current is null ? caller.Replica.Reads.Get(key)
@@ -29,7 +26,6 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(value);
         CallerAccess caller = AccessForGet(key);
-        TransactionReads.HasReadOnThread = true;
         modRevision = default;
         if (caller.Trusts && TransactionReads.Current is null)
         {
@@ -51,9 +47,9 @@ public sealed partial class LoomStore
         CancellationToken cancellationToken = default
     )
     {
-        if (TransactionReads.Current is { } transaction)
+        if (TransactionReads.Current is not null)
         {
-            return transaction.Get(this, key);
+            return Get(key);
         }
 
         await Access
@@ -67,11 +63,10 @@ public sealed partial class LoomStore
     {
         ArgumentNullException.ThrowIfNull(query);
         Access.ThrowIfClosed();
-        ThrowIf(RequestChecks.Check(query));
-        TransactionReads.HasReadOnThread = true;
+        ThrowIf(OperationChecks.Check(query));
         if (TransactionReads.Current is { } transaction)
         {
-            return transaction.Range(this, query);
+            return transaction.RangeNow(this, query);
         }
 
         return Read(
@@ -93,10 +88,10 @@ public sealed partial class LoomStore
     )
     {
         ArgumentNullException.ThrowIfNull(query);
-        ThrowIf(RequestChecks.Check(query));
+        ThrowIf(OperationChecks.Check(query));
         if (TransactionReads.Current is { } transaction)
         {
-            return transaction.Range(this, query);
+            return transaction.RangeNow(this, query);
         }
 
         await Access
@@ -154,9 +149,9 @@ public sealed partial class LoomStore
     {
         CallerAccess caller = Access;
         caller.ThrowIfClosed();
-        if (key.IsEmpty || key.Length > CommandLimits.MaxKeyBytes)
+        if (key.IsEmpty || key.Length > OperationLimits.MaxKeyBytes)
         {
-            ThrowIf(RequestChecks.Check(new RangeQuery(KeyRange.Single(key))));
+            ThrowIf(OperationChecks.Check(new RangeQuery(KeyRange.Single(key))));
         }
 
         return caller;

@@ -1,9 +1,7 @@
-using System.ComponentModel;
 using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 using Loom.Store.Reads;
-using Loom.Store.Rules;
 
 namespace Loom.Store;
 
@@ -72,10 +70,10 @@ public sealed partial class LoomStore
         ArgumentNullException.ThrowIfNull(transaction);
         if (transaction.IsReadOnly)
         {
-            ThrowIf(RequestChecks.CheckForm(transaction, Replica.Operations));
+            ThrowIf(OperationChecks.CheckForm(transaction, Replica.Operations));
             if (TransactionReads.Current is { } running)
             {
-                return running.Transact(this, transaction, new Revision(Replica.Machine.Revision));
+                return await running.TransactAsync(this, transaction).ConfigureAwait(false);
             }
 
             await Access
@@ -97,21 +95,9 @@ public sealed partial class LoomStore
         }
 
         TransactionReads.ThrowIfInside(this);
-        ProposalResult response;
-        try
-        {
-            response = await Access
-                .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch (LoomException refusal)
-            when (refusal.Code == LoomErrorCode.FutureRevision
-                && Transactions.MapGuard.Explain(transaction, key => Get(key) is not null) is { } explained
-            )
-        {
-            throw explained;
-        }
-
+        ProposalResult response = await Access
+            .ProposeAsync(new TransactionCommand(transaction), cancellationToken)
+            .ConfigureAwait(false);
         return response.Result as TransactionResult
             ?? new TransactionResult
             {
@@ -120,17 +106,4 @@ public sealed partial class LoomStore
                 Deduplicated = true,
             };
     }
-
-    /// <inheritdoc/>
-    public ValueTask<TransactionResult> TransactAsync(
-        Action<TransactionBuilder> build,
-        CancellationToken cancellationToken = default
-    ) => TransactAsync(TransactionBuilder.Run(build), null, cancellationToken);
-
-    /// <summary>Makes an async function an error of the compiler. Use <c>CommitAsync</c> for it.</summary>
-    [Obsolete(TransactionBuilder.NotAsync, error: true), EditorBrowsable(EditorBrowsableState.Never)]
-    public ValueTask<TransactionResult> TransactAsync(
-        Func<TransactionBuilder, Task> build,
-        CancellationToken cancellationToken = default
-    ) => throw new NotSupportedException(TransactionBuilder.NotAsync);
 }

@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Loom.Raft;
 using Loom.Store.Access;
 using Loom.Store.Model;
 using Loom.Store.Replica;
@@ -55,7 +57,10 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     public ILoomLeases Leases => leases ??= new LoomLeases(Access);
 
     /// <inheritdoc/>
-    public ILoomAuth Auth => auth ??= new LoomAuth(Access);
+    public ILoomReplicaAuth Auth => auth ??= new LoomAuth(Access);
+
+    /// <inheritdoc/>
+    ILoomAuth ILoomStore.Auth => Auth;
 
     /// <inheritdoc/>
     public ILoomCluster Cluster => cluster ??= new LoomCluster(Access);
@@ -72,6 +77,12 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     /// <inheritdoc/>
     public TimeProvider Time => Volatile.Read(ref access)?.Replica.Time ?? TimeBeforeOpen;
 
+    /// <inheritdoc/>
+    public JsonSerializerOptions? JsonOptions => JsonOfHost is { } host ? host.Value : Replica.Options.JsonOptions;
+
+    /// <summary>The JSON options of a host. Its services may make maps before the replica opens, or on that of a test.</summary>
+    internal Lazy<JsonSerializerOptions?>? JsonOfHost { get; init; }
+
     /// <summary>The clock that the replica will have: the services of a host may ask for it when they are made.</summary>
     internal TimeProvider TimeBeforeOpen { get; set; } = TimeProvider.System;
 
@@ -83,11 +94,33 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     internal LoomImport Import => new(Access);
 
-    object IStorePart.Shared => Replica;
+    object IStoreView.Shared => Replica;
 
     bool IStoreView.IsView => !Access.Trusts;
 
     private CallerAccess Access => Volatile.Read(ref access) ?? throw NodeErrors.NotOpen();
+
+    /// <inheritdoc/>
+    public ValueTask<StoreInfo> GetInfoAsync(CancellationToken cancellationToken = default)
+    {
+        LoomStatus status = Status;
+        RaftNodeStatus raft = status.Raft;
+        Member? self = status.Configuration.Find(raft.MemberId);
+        return new(
+            new StoreInfo
+            {
+                Revision = status.Revision,
+                Epoch = status.Epoch,
+                ClusterTime = TimeSpan.FromTicks(
+                    Math.Max(raft.LogTime, raft.ClusterTime) / TimeSpan.NanosecondsPerTick
+                ),
+                MemberName = self?.Name,
+                Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
+                HasQuorum =
+                    raft is { NoQuorum: false, Failure: null, Role: not (NodeRole.Forming or NodeRole.Stopped) },
+            }
+        );
+    }
 
     /// <inheritdoc/>
     ILoomStore ILoomStore.As(LoomIdentity identity) => As(identity);
@@ -96,7 +129,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     public ILoomReplica As(LoomIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(identity);
-        return new LoomStore(Access.As(identity));
+        return new LoomStore(Access.As(identity)) { JsonOfHost = JsonOfHost };
     }
 
     /// <summary>The same caller's store for one write in the session of a client. Dispose of neither.</summary>

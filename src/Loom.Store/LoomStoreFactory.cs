@@ -1,7 +1,8 @@
 using System.Numerics;
+using Loom.Platform;
+using Loom.Platform.Tls;
 using Loom.Raft;
 using Loom.Raft.Platform;
-using Loom.Raft.Tls;
 using Loom.Store.Apply;
 using Loom.Store.Audit;
 using Loom.Store.Backups;

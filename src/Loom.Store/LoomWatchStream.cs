@@ -1,4 +1,5 @@
 using Loom.Store.Access;
+using Loom.Store.Model;
 using Loom.Store.Watch;
 
 namespace Loom.Store;

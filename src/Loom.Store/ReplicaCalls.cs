@@ -11,13 +11,10 @@ internal static class ReplicaCalls
         public MemberRpc Rpc => ((LoomCluster)cluster).Rpc;
     }
 
-    /// <summary>What all views of a store share. A decorator shares nothing.</summary>
-    public static object Shared(this ILoomStore store) => store is IStoreView view ? view.Shared : store;
-
     public static LoomWatchStream OpenWatches(this ILoomReplica store) => ((LoomStore)store).OpenWatches();
 
     /// <inheritdoc cref="LoomStore.For"/>
-    public static ILoomStore For(this ILoomReplica store, Replica.ClientWrite write) => ((LoomStore)store).For(write);
+    public static ILoomReplica For(this ILoomReplica store, Replica.ClientWrite write) => ((LoomStore)store).For(write);
 
     public static LoomImport Import(this ILoomReplica store) => ((LoomStore)store).Import;
 
@@ -97,21 +94,4 @@ internal static class ReplicaCalls
         await own.ConfirmAsync(cancellationToken).ConfigureAwait(false);
         return own.Replica.Machine.Serving.Auth.State.IsEnabled;
     }
-
-    /// <summary>
-    /// A read inside a synchronous function of the caller, such as an update. A store that is no replica blocks the
-    /// thread until its response is there.
-    /// </summary>
-    public static KeyValue? GetNow(this ILoomStore store, ReadOnlyMemory<byte> key) =>
-        store is ILoomReplica replica ? replica.Get(key) : Wait(store.GetAsync(key, ReadConsistency.Local));
-
-    /// <inheritdoc cref="GetNow"/>
-    public static RangeResult RangeNow(this ILoomStore store, RangeQuery query) =>
-        store is ILoomReplica replica ? replica.Range(query) : Wait(store.RangeAsync(query, ReadConsistency.Local));
-
-    /// <inheritdoc cref="GetNow"/>
-    public static LoomStatus StatusNow(this ILoomStore store) =>
-        store is ILoomReplica replica ? replica.Status : Wait(store.Maintenance.StatusAsync());
-
-    private static T Wait<T>(ValueTask<T> read) => read.AsTask().GetAwaiter().GetResult();
 }

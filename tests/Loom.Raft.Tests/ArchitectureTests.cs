@@ -38,12 +38,12 @@ public sealed class ArchitectureTests
         (
             "System.Threading.Monitor",
             "below the host there is one thread (T2)",
-            [Facade, Host, Transport, Rpc, "Bootstrap", "Snapshots", "Platform", "Tls"]
+            [Facade, Host, Transport, Rpc, "Bootstrap", "Snapshots", "Platform"]
         ),
         ("System.Threading.Timer", "time is an input (T1)", []),
         ("System.Threading.PeriodicTimer", "time is an input (T1)", []),
         ("System.Timers.Timer", "time is an input (T1)", []),
-        ("System.Diagnostics.Stopwatch", "time is an input (T1); outside Linux it is the clock", ["Platform"]),
+        ("System.Diagnostics.Stopwatch", "time is an input (T1)", []),
         ("System.TimeProvider", "time is an input (T1)", []),
         ("System.DateTime::get_Now", "time is an input (T1)", []),
         ("System.DateTime::get_UtcNow", "time is an input (T1)", []),
@@ -102,13 +102,13 @@ public sealed class ArchitectureTests
     }
 
     [Test]
-    public void Loom_Raft_refers_to_no_other_assembly_of_ours()
+    public void Loom_Raft_refers_to_no_assembly_of_ours_but_the_platform()
     {
         IEnumerable<string> ours = typeof(RaftNode)
             .Assembly.GetReferencedAssemblies()
             .Select(a => a.Name!)
             .Where(n => n.StartsWith("Loom", StringComparison.Ordinal));
-        Assert.That(ours, Is.Empty);
+        Assert.That(ours, Is.EqualTo(new[] { "Loom.Platform" }));
     }
 
     private static bool Matches(string member, string banned) =>

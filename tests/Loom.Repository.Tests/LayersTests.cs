@@ -13,8 +13,9 @@ public sealed class LayersTests
     private static readonly (string Project, Assembly Assembly)[] Projects =
     [
         ("Loom.Raft", typeof(RaftNode).Assembly),
+        ("Loom.Core", typeof(ILoomStore).Assembly),
         ("Loom.Store", typeof(LoomStore).Assembly),
-        ("Loom.Client", typeof(Client.LoomClient).Assembly),
+        ("Loom.Client", typeof(LoomClient).Assembly),
         ("Loom.AspNetCore", typeof(LoomEndpointRouteBuilderExtensions).Assembly),
         ("Loom.Server", typeof(ExitCode).Assembly),
     ];
@@ -38,6 +39,20 @@ public sealed class LayersTests
                 .Order(StringComparer.Ordinal),
         ];
         Assert.That(broken, Is.Empty, string.Join('\n', broken));
+    }
+
+    /// <summary>A lock file lists all that a program gets with the project.</summary>
+    [Test]
+    public void What_runs_on_the_interface_ships_no_replica(
+        [Values("Loom.Core", "Loom.Client", "Loom.Extensions", "Loom.Orleans")] string project
+    )
+    {
+        string shipped = File.ReadAllText(Path.Combine(TestRun.Repository, "src", project, "packages.lock.json"));
+
+        Assert.That(
+            shipped,
+            Does.Contain("\"loom.platform\"").And.Not.Match("(?i)loom\\.raft|loom\\.store|FASTER|DotNext\\.Net")
+        );
     }
 
     private static string Name(string folder) => folder.Length == 0 ? "(facade)" : folder;

@@ -10,7 +10,7 @@ namespace Loom.Repository.Tests;
 public sealed partial class NativeCallsTests
 {
     private static readonly string Sources = Path.Combine(TestRun.Repository, "src");
-    private static readonly string TheFile = Path.Combine(Sources, "Loom.Raft", "Platform", "NativeCalls.cs");
+    private static readonly string TheFile = Path.Combine(Sources, "Loom.Platform", "NativeCalls.cs");
 
     [Test]
     public void No_other_file_imports_a_native_function_or_asks_for_Linux()

@@ -21,7 +21,7 @@ internal sealed class DisposedStoreTests
         ["barrier"] = store => store.ReadBarrierAsync().AsTask(),
         ["put"] = store => store.PutAsync(Key, Key).AsTask(),
         ["delete"] = store => store.DeleteAsync(KeyRange.All).AsTask(),
-        ["reading transaction"] = store => store.TransactAsync(t => t.Get(Key)).AsTask(),
+        ["reading transaction"] = store => store.CommitAsync(t => t.Get(Key)).AsTask(),
         ["watch"] = store => Task.FromResult(store.WatchAsync(KeyRange.All)),
         ["watches"] = store => Task.FromResult(store.OpenWatches()),
         ["compact"] = store => store.Maintenance.CompactAsync(new Revision(1)).AsTask(),

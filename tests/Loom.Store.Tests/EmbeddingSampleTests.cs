@@ -30,7 +30,7 @@ internal sealed class EmbeddingSampleTests
             {
                 // Not store.PutAsync: this write is applied only while this process holds the lock.
                 await hold.Store.PutAsync("cleanup/at", "17", ct);
-                await hold.Store.TransactAsync(
+                await hold.Store.CommitAsync(
                     t => t.When(Conditions.Exists("cleanup/at")).Put("cleanup/by", "east1"),
                     ct
                 );

@@ -36,9 +36,9 @@ internal sealed class LoomStoreTests
     public async Task Conditions_read_like_the_sentence_they_are()
     {
         await using LoomStore store = ImmediateNode.OpenStore();
-        TransactionResult created = await store.TransactAsync(t => t.When(Missing("a")).Put(A, A).Otherwise().Get(A));
-        TransactionResult again = await store.TransactAsync(t => t.When(Missing("a")).Put(A, B).Otherwise().Get(A));
-        TransactionResult third = await store.TransactAsync(t =>
+        TransactionResult created = await store.CommitAsync(t => t.When(Missing("a")).Put(A, A).Otherwise().Get(A));
+        TransactionResult again = await store.CommitAsync(t => t.When(Missing("a")).Put(A, B).Otherwise().Get(A));
+        TransactionResult third = await store.CommitAsync(t =>
             t.When(Version(A) == 1)
                 .When(Version("a") != 2)
                 .When(ModRevision(A) < 3)
@@ -70,11 +70,11 @@ internal sealed class LoomStoreTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         await store.PutAsync(A, A);
         long proposals = node.Proposals;
-        TransactionResult result = await store.TransactAsync(t => t.When(Exists("a")).Get(A).Otherwise().Get(B));
+        TransactionResult result = await store.CommitAsync(t => t.When(Exists("a")).Get(A).Otherwise().Get(B));
         Assert.That((result.Succeeded, node.Proposals), Is.EqualTo((true, proposals)));
         Assert.That(
             async () =>
-                await store.TransactAsync(t => t.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(99) })),
+                await store.CommitAsync(t => t.Range(new RangeQuery(KeyRange.All) { Revision = new Revision(99) })),
             Refused(LoomErrorCode.FutureRevision)
         );
     }
@@ -121,12 +121,12 @@ internal sealed class LoomStoreTests
         );
         Assert.That(async () => await store.DeleteAsync(KeyRange.Single("")), Refused(LoomErrorCode.EmptyKey));
         Assert.That(
-            async () => await store.TransactAsync(t => t.Put(A, A).Put(A, B)),
+            async () => await store.TransactAsync(new([], [new PutOperation(A, A), new PutOperation(A, B)], [])),
             Refused(LoomErrorCode.DuplicateKey)
         );
         Assert.That(
             async () =>
-                await store.TransactAsync(t =>
+                await store.CommitAsync(t =>
                 {
                     for (int i = 0; i < 129; i++)
                     {
@@ -277,7 +277,7 @@ internal sealed class LoomStoreTests
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
         node.Deduplicates = true;
         PutResult put = await store.PutAsync(new PutOperation(A, A) { PreviousValue = true });
-        TransactionResult transaction = await store.TransactAsync(t => t.When(Exists("a")).Put(B, B).Get(A));
+        TransactionResult transaction = await store.CommitAsync(t => t.When(Exists("a")).Put(B, B).Get(A));
         DeleteResult delete = await store.DeleteAsync(KeyRange.All);
         using (Assert.EnterMultipleScope())
         {

@@ -80,7 +80,7 @@ internal sealed class ReadmeSampleTests
         string? latest = await store.GetAsync<string>(key); // sees every acknowledged write
         KeyValue? here = store.Get(key); // this replica, now: the bytes and their revision
 
-        TransactionResult transaction = await store.TransactAsync(t =>
+        TransactionResult transaction = await store.CommitAsync(t =>
             t.When(Conditions.ModRevision(key) == at).Put(key, "200").Otherwise().Get(key)
         );
         // README: end

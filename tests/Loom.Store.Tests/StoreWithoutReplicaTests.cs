@@ -1,5 +1,5 @@
 using System.Reflection;
-using Loom.Store.Tests.Typed;
+using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -30,18 +30,18 @@ internal sealed class StoreWithoutReplicaTests
     [Test]
     public async Task Records()
     {
-        LoomMap<int, User> users = new(store, "users", Shop.SmallChunks);
+        LoomMap<int, User> users = new(store, "users");
         LoomIndex<int, int, User> byAge = users.AddIndex("age", user => user.Age);
         await users.PutAsync(1, new User("ann", 30, new string('x', 1000)), TimeSpan.FromHours(1));
         await users.PutAsync(2, new User("bob", 40));
         await store.CommitAsync(async t =>
         {
             User? bob = await t.GetAsync(users, 2);
-            t.Put(users, 2, bob! with { Age = 20 }).Update<int>("changes", count => count + 1);
+            await t.Put(users, 2, bob! with { Age = 20 }).UpdateAsync<int>("changes", count => count + 1);
         });
 
         Assert.That(await byAge.All().KeysAsync(), Is.EqualTo([2, 1]));
-        Assert.That(users.Get(1)!.Notes, Has.Length.EqualTo(1000));
+        Assert.That((await users.GetAsync(1))!.Notes, Has.Length.EqualTo(1000));
         Assert.That(await store.AddAsync("changes", 1), Is.EqualTo(2));
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
@@ -30,6 +31,7 @@ internal sealed class AuditService(Callers callers, OpenStreams streams) : Audit
             }
         });
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     private static async Task SendAsync(
         IAsyncEnumerator<AuditRecord> records,
         IServerStreamWriter<ReadAuditResponse> stream,

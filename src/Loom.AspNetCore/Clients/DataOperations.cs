@@ -3,7 +3,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
 using Loom.Store;
-using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Replica;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
@@ -75,7 +75,7 @@ internal sealed class DataOperations(ResponseBudget responses)
         }
     }
 
-    private async ValueTask<WriteResponse> ApplyAsync(ILoomStore caller, StoreWrite write, ServerCallContext context)
+    private async ValueTask<WriteResponse> ApplyAsync(ILoomReplica caller, StoreWrite write, ServerCallContext context)
     {
         switch (write.WriteCase)
         {
@@ -184,7 +184,8 @@ internal sealed class DataOperations(ResponseBudget responses)
 
     /// <summary>The store checks the number of operations, and its message names the setting.</summary>
     private static Transaction TransactionOf(Wire.TxnRequest request, bool isWrite) =>
-        RequestTranslation.Txn(request, CommandLimits.MaxOperations) is var transaction
+        RequestTranslation.Txn(request, OperationLimits.MaxOperations, empty: new ConflictOperation())
+            is var transaction
         && transaction.IsReadOnly != isWrite
             ? transaction
             : throw Invalid("A transaction that can write must come as a write, and any other as a read");
@@ -193,6 +194,7 @@ internal sealed class DataOperations(ResponseBudget responses)
         request.Freshness switch
         {
             Freshness.Linearizable => ReadConsistency.Linearizable,
+            Freshness.WholeStore => ReadConsistency.WholeStore,
             Freshness.Local => ReadConsistency.Local,
             Freshness.Bounded
                 when request.MaxAgeMicroseconds is >= 0 and <= long.MaxValue / TimeSpan.TicksPerMicrosecond =>

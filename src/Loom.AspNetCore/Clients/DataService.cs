@@ -1,9 +1,6 @@
-using System.Text.Json;
-using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos;
-using Loom.Client.Translation;
 using Loom.Raft;
 using Loom.Store;
 using Wire = Loom.AspNetCore.Etcd.Protos;
@@ -53,12 +50,18 @@ internal sealed class DataService(
         return new IdentifyResponse { User = await caller.Auth.RequireUserAsync(CancellationToken.None) ?? "" };
     }
 
-    public override async Task<ReplicaStatusResponse> Status(ReplicaStatusRequest request, ServerCallContext context)
+    public override async Task<InfoResponse> Info(InfoRequest request, ServerCallContext context)
     {
         ILoomReplica caller = await callers.RequireUserAsync(context);
         await caller.ReachAsync(new Revision(request.MinRevision), context.CancellationToken);
-        byte[] json = JsonSerializer.SerializeToUtf8Bytes(caller.Status, StatusJson.Default.LoomStatus);
-        return new ReplicaStatusResponse { Json = UnsafeByteOperations.UnsafeWrap(json) };
+        StoreInfo info = await caller.GetInfoAsync(context.CancellationToken);
+        return new InfoResponse
+        {
+            Revision = info.Revision.Number,
+            Epoch = info.Epoch,
+            ClusterMicroseconds = info.ClusterTime.Ticks / TimeSpan.TicksPerMicrosecond,
+            HasQuorum = info.HasQuorum,
+        };
     }
 
     public override Task<ReadResponse> Read(ReadRequest request, ServerCallContext context) =>

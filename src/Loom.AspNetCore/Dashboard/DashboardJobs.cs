@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Loom.Store;
-using Loom.Store.Inspection;
 using Loom.Store.Jobs;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Dashboard;
 

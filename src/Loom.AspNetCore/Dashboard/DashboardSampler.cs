@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Admin;
 using Loom.Raft;
@@ -104,6 +105,7 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         return new MemberStats(responses[0], responses[1], due);
     }
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     private void Collect()
     {
         foreach ((MemberId id, Task<MemberStats> response) in asked.Where(pair => pair.Value.IsCompleted).ToArray())

@@ -1,4 +1,4 @@
-using Loom.Store.Inspection;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Doctor;
 

@@ -222,10 +222,10 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
 
     private Task<T> CallAsync<T>(
         ServerCallContext context,
-        Func<ILoomAuth, ValueTask<Revision>> call,
+        Func<ILoomReplicaAuth, ValueTask<Revision>> call,
         Func<Wire.ResponseHeader, T> response
     ) => ReadAsync(context, async auth => response(headers.At(await call(auth))));
 
-    private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomAuth, Task<T>> call) =>
+    private Task<T> ReadAsync<T>(ServerCallContext context, Func<ILoomReplicaAuth, Task<T>> call) =>
         call(callers.For(context).Auth);
 }

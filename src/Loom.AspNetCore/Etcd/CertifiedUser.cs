@@ -1,5 +1,4 @@
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Loom.Store;
 using Microsoft.AspNetCore.Connections;
 

@@ -2,8 +2,8 @@ using System.Net;
 using System.Security.Cryptography;
 using Loom.AspNetCore.Errors;
 using Loom.AspNetCore.Etcd.Tokens;
+using Loom.Platform.Tls;
 using Loom.Raft.Platform;
-using Loom.Raft.Tls;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
@@ -39,7 +39,11 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         (IsLocal(token) ? local.Read(token[LocalPrefix.Length..]) : signed?.Read(token)) ?? LoomIdentity.OfToken(token);
 
     /// <exception cref="LoomException">The password is wrong, or this member cannot check it.</exception>
-    public async Task<AuthToken> LogInAsync(ILoomAuth auth, LoginRequest request, CancellationToken cancellationToken)
+    public async Task<AuthToken> LogInAsync(
+        ILoomReplicaAuth auth,
+        LoginRequest request,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -55,7 +59,7 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         }
     }
 
-    private async Task<AuthToken> WithQuorumAsync(ILoomAuth auth, LoginRequest request, CancellationToken token)
+    private async Task<AuthToken> WithQuorumAsync(ILoomReplicaAuth auth, LoginRequest request, CancellationToken token)
     {
         if (signed is null)
         {
@@ -67,7 +71,11 @@ internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedT
         return new AuthToken(right.Revision, signed.Issue(request.User, right.AuthRevision));
     }
 
-    private async Task<AuthToken> WithFallbackAsync(ILoomAuth auth, LoginRequest request, CancellationToken token)
+    private async Task<AuthToken> WithFallbackAsync(
+        ILoomReplicaAuth auth,
+        LoginRequest request,
+        CancellationToken token
+    )
     {
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
         timeout.CancelAfter(QuorumTimeout);

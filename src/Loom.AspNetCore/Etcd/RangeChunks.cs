@@ -1,7 +1,7 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
-using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
@@ -104,7 +104,7 @@ internal sealed class RangeChunks(
         // No key begins with one of the greatest length, and the store refuses a longer start.
         ReadOnlyMemory<byte> last = pairs[^1].Key;
         ReadOnlyMemory<byte> next =
-            last.Length < CommandLimits.MaxKeyBytes ? (byte[])[.. last.Span, 0] : KeyRange.Prefix(last).End;
+            last.Length < OperationLimits.MaxKeyBytes ? (byte[])[.. last.Span, 0] : KeyRange.Prefix(last).End;
         rest = rest with
         {
             Range = rest.Range with { Start = next },

@@ -1,4 +1,4 @@
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Store;
 using Loom.Store.Model;
 using Microsoft.Extensions.Primitives;

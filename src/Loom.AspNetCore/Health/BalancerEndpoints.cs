@@ -1,4 +1,4 @@
-using Loom.Raft.Options;
+using Loom.Platform;
 
 namespace Loom.AspNetCore.Health;
 

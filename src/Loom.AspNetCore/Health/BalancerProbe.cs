@@ -1,6 +1,6 @@
 using System.Globalization;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Health;

@@ -1,5 +1,4 @@
 using Loom.AspNetCore.Health;
-using Loom.Client;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Mapping;

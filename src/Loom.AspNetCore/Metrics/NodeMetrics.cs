@@ -2,8 +2,8 @@ using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Store;
-using Loom.Store.Inspection;
 using Loom.Store.Jobs;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Metrics;
 

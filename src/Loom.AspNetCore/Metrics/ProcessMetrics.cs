@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Loom.AspNetCore.Counting;
+using Loom.Platform;
 using Loom.Raft.Platform;
 
 namespace Loom.AspNetCore.Metrics;

@@ -1,5 +1,5 @@
 using Loom.AspNetCore.Counting;
-using Loom.Store.Inspection;
+using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Metrics;
 

@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Translation;
-using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Model;
 

@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.Client.Connections;
 using Loom.Client.Options;
-using Loom.Raft;
 using Loom.Store;
 
 namespace Loom.Client.Calls;

@@ -16,9 +16,6 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
 
     public bool IsView => isView;
 
-    public static NotSupportedException NotSupported(string what, string instead) =>
-        new($"A client cannot {what}. Nothing was done. Use {instead}.");
-
     /// <summary>Any unary RPC outside of the session.</summary>
     public ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         CallKind kind,
@@ -46,21 +43,19 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
         CancellationToken token
     )
     {
-        request.MinRevision = Math.Max(core.Seen.Number, consistency.MinimumRevision.Number);
-        request.MaxAgeMicroseconds = (consistency.MaxAge?.Ticks ?? 0) / TimeSpan.TicksPerMicrosecond;
-        request.Freshness =
-            consistency.IsLinearizable ? Freshness.Linearizable
-            : consistency.MaxAge is null ? Freshness.Local
-            : Freshness.Bounded;
-        ReadResponse response = await CallAsync(
-                CallKind.Read,
-                request,
-                static (server, sent, options) => server.Data.ReadAsync(sent, options),
-                token
-            )
-            .ConfigureAwait(false);
-        core.Seen.Raise(response.Revision);
-        return response;
+        await core.Seen.WatchesBegun.WaitAsync(token).ConfigureAwait(false);
+        return await ReadNowAsync(request, consistency, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Asks for the revision after which a watch begins. Later reads and writes of the client wait for it.</summary>
+    public Task<Revision> BeginWatchAsync(CancellationToken token)
+    {
+        Task<Revision> now = AskAsync();
+        core.Seen.HoldUntil(now);
+        return now;
+
+        async Task<Revision> AskAsync() =>
+            new((await ReadNowAsync(new(), ReadConsistency.Local, token).ConfigureAwait(false)).Revision);
     }
 
     /// <summary>Notes the revision of a response of etcd's API.</summary>
@@ -79,5 +74,31 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
                 "The client was disposed of, or its host has stopped. End the work that uses it first, or make a new one."
             );
         }
+    }
+
+    private async ValueTask<ReadResponse> ReadNowAsync(
+        ReadRequest request,
+        ReadConsistency consistency,
+        CancellationToken token
+    )
+    {
+        request.MinRevision = Math.Max(core.Seen.Number, consistency.MinimumRevision.Number);
+        request.MaxAgeMicroseconds = (consistency.MaxAge?.Ticks ?? 0) / TimeSpan.TicksPerMicrosecond;
+        request.Freshness = consistency switch
+        {
+            { IsLinearizable: true, Scope: null } => Freshness.Linearizable,
+            { IsLinearizable: true } => Freshness.WholeStore,
+            { MaxAge: null } => Freshness.Local,
+            _ => Freshness.Bounded,
+        };
+        ReadResponse response = await CallAsync(
+                CallKind.Read,
+                request,
+                static (server, sent, options) => server.Data.ReadAsync(sent, options),
+                token
+            )
+            .ConfigureAwait(false);
+        core.Seen.Raise(response.Revision);
+        return response;
     }
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Loom.Raft;
 using Loom.Store;
 
 namespace Loom.Client.Calls;

@@ -8,16 +8,12 @@ namespace Loom.Client.Calls;
 /// <summary>What all views of one client share: the server, the session, and the newest revision that it has seen.</summary>
 internal sealed class ClientCore : IAsyncDisposable
 {
-    private readonly Meter meter = new(StoreMetrics.MeterName);
-    private readonly Lazy<JobMetrics> jobs;
-
     public ClientCore(ClientSettings settings)
     {
         Settings = settings;
         Servers = new ServerChoice(settings);
         Runner = new CallRunner(settings, Servers);
         Writes = new SessionWrites(Runner, Seen);
-        jobs = new(() => new JobMetrics(meter));
     }
 
     public ClientSettings Settings { get; }
@@ -30,11 +26,11 @@ internal sealed class ClientCore : IAsyncDisposable
 
     public SessionWrites Writes { get; }
 
-    public JobMetrics JobMetrics => jobs.Value;
+    public Meter Meter { get; } = new(StoreTelemetry.Name);
 
     public ValueTask DisposeAsync()
     {
-        meter.Dispose();
+        Meter.Dispose();
         return Servers.DisposeAsync();
     }
 }

@@ -6,9 +6,31 @@ namespace Loom.Client.Calls;
 /// </summary>
 internal sealed class SeenRevision
 {
+    private readonly Lock gate = new();
+    private volatile Task watchesBegun = Task.CompletedTask;
     private long newest;
 
     public long Number => Volatile.Read(ref newest);
+
+    /// <summary>
+    /// Completes when the watches that were opened so far have their first revision. A call that overtook one could make or
+    /// read a change that the watch then lacks. It never fails, and the timeout of a call bounds it.
+    /// </summary>
+    public Task WatchesBegun => watchesBegun;
+
+    public void HoldUntil(Task begun)
+    {
+        lock (gate)
+        {
+            watchesBegun = BothAsync(watchesBegun);
+        }
+
+        async Task BothAsync(Task earlier)
+        {
+            await begun.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await earlier.ConfigureAwait(false);
+        }
+    }
 
     public void Raise(long revision)
     {

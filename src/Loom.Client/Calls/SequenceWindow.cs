@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using Loom.Raft.Sessions;
+using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
@@ -14,8 +14,8 @@ namespace Loom.Client.Calls;
 )]
 internal sealed class SequenceWindow
 {
-    private readonly SemaphoreSlim places = new(OutcomeWindow.Size);
-    private readonly bool[] ended = new bool[OutcomeWindow.Size];
+    private readonly SemaphoreSlim places = new(SessionLimits.Window);
+    private readonly bool[] ended = new bool[SessionLimits.Window];
     private readonly Lock gate = new();
     private long floor = 1;
     private long next = 1;

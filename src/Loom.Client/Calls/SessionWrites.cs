@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
 using Loom.Store;
-using Loom.Store.Replica;
+using Loom.Store.Model;
 
 namespace Loom.Client.Calls;
 
@@ -47,6 +47,11 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
 
             ClientCall call = runner.Begin(CallKind.SessionWrite, token);
             using KeyOrder.Turn turn = order.Join(ClientTranslation.WrittenBy(write));
+            if (seen.WatchesBegun is { IsCompleted: false } watches)
+            {
+                await call.WaitAsync(watches).ConfigureAwait(false);
+            }
+
             if (!turn.Earlier.IsCompleted)
             {
                 await call.WaitAsync(turn.Earlier).ConfigureAwait(false);
@@ -137,7 +142,7 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
 
             OpenSessionRequest request = new()
             {
-                Secret = UnsafeByteOperations.UnsafeWrap(RandomNumberGenerator.GetBytes(ClientWrite.SecretBytes)),
+                Secret = UnsafeByteOperations.UnsafeWrap(RandomNumberGenerator.GetBytes(SessionLimits.SecretBytes)),
             };
             OpenSessionResponse response = await runner
                 .RunAsync(call.Step(), caller, request, static (server, sent, options) =>

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Grpc.Core;
 using Loom.Client.Options;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Loom.Store;
 
 namespace Loom.Client.Connections;

@@ -1,3 +1,4 @@
+using Loom.Store;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
@@ -16,7 +17,7 @@ internal static class ClientConfiguration
             .Add(nameof(LoomClientOptions.User), Text, (options, value) => options.User = value)
             .Add(nameof(LoomClientOptions.Password), Text, (options, value) => options.Password = value)
             .Add(nameof(LoomClientOptions.Token), Text, (options, value) => options.Token = value)
-            .Add(nameof(LoomClientOptions.Tls), LoomConfiguration.Tls, (options, value) => options.Tls = value)
+            .Add(nameof(LoomClientOptions.Tls), Tls, (options, value) => options.Tls = value)
             .Add(nameof(LoomClientOptions.RequestTimeout), Duration, (options, value) =>
                 options.RequestTimeout = value
             );

@@ -11,14 +11,12 @@ namespace Loom.Client.Hosting;
 internal sealed class ClientStart(ILoomStore store, IEnumerable<StoreConfigurationSource> configurations)
     : IHostedLifecycleService
 {
-    public Task StartingAsync(CancellationToken cancellationToken)
+    public async Task StartingAsync(CancellationToken cancellationToken)
     {
         foreach (StoreConfigurationSource source in configurations)
         {
-            source.Attach(store);
+            await source.AttachAsync(store).ConfigureAwait(false);
         }
-
-        return Task.CompletedTask;
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

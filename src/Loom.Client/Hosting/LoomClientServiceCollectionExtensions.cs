@@ -1,10 +1,8 @@
-using Loom.Client;
 using Loom.Client.Hosting;
 using Loom.Store;
 using Loom.Store.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -26,6 +24,10 @@ public static class LoomClientServiceCollectionExtensions
         this IServiceCollection services,
         Action<LoomClientOptions>? configure = null
     ) => Add(services, null, configure);
+
+    /// <summary>As above, with the URLs of some servers, such as <c>http://loom:2379</c>. Separate several with commas.</summary>
+    public static LoomBuilder AddLoomClient(this IServiceCollection services, string endpoints) =>
+        Add(services, null, options => options.Endpoints = LoomClientOptions.Split(endpoints));
 
     /// <summary>As above, with settings from a section. Its keys are the property names of <see cref="LoomClientOptions"/>.</summary>
     public static LoomBuilder AddLoomClient(this IServiceCollection services, IConfiguration configuration) =>
@@ -55,18 +57,18 @@ public static class LoomClientServiceCollectionExtensions
     private static Action<LoomClientOptions> BinderOf(IConfiguration configuration, string? name)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        return options => ClientConfiguration.Bind(configuration, StoreRegistration.KeyOf(name), options);
+        return options => ClientConfiguration.Bind(configuration, StoreServices.KeyOf(name), options);
     }
 
     private static LoomBuilder Add(IServiceCollection services, string? name, Action<LoomClientOptions>? configure)
     {
         LoomBuilder.ThrowIfAsync(configure);
         ArgumentNullException.ThrowIfNull(services);
-        string key = StoreRegistration.KeyOf(name);
+        string key = StoreServices.KeyOf(name);
         LoomBuilder builder = new(services, name);
         if (!services.Any(service => service.ServiceType == typeof(ClientStart) && key.Equals(service.ServiceKey)))
         {
-            StoreRegistration.AddQueues(services, name);
+            StoreServices.AddQueues(services, name);
             services
                 .AddOptions<LoomClientOptions>(key)
                 .PostConfigure<IServiceProvider>(
@@ -79,16 +81,7 @@ public static class LoomClientServiceCollectionExtensions
                 new ClientStart(builder.GetStore(provider), provider.GetKeyedServices<StoreConfigurationSource>(key))
             );
             services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<ClientStart>(key));
-            services
-                .AddHealthChecks()
-                .Add(
-                    new HealthCheckRegistration(
-                        name is null ? "loom-ready" : $"loom-ready-{name}",
-                        provider => new ClientHealthCheck(builder.GetStore(provider)),
-                        HealthStatus.Unhealthy,
-                        ["ready", "quorum"]
-                    )
-                );
+            services.AddHealthChecks().AddLoom(name);
         }
 
         if (configure is not null)

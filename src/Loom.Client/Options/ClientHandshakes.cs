@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
+using Loom.Store;
 
 namespace Loom.Client.Options;
 

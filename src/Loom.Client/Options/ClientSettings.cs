@@ -1,6 +1,7 @@
 using System.Net.Security;
-using Loom.Raft;
-using Loom.Raft.Tls;
+using System.Text.Json;
+using Loom.Platform.Tls;
+using Loom.Store;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -18,6 +19,8 @@ internal sealed class ClientSettings(LoomClientOptions options)
     public bool FollowMembers { get; } = options.FollowMembers;
 
     public TimeSpan RequestTimeout { get; } = options.RequestTimeout;
+
+    public JsonSerializerOptions? JsonOptions { get; } = options.JsonOptions;
 
     public ILogger Log { get; } = options.LoggerFactory?.CreateLogger("Loom.Client") ?? NullLogger.Instance;
 

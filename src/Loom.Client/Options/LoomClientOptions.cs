@@ -1,7 +1,7 @@
-using Loom.Raft;
+using System.Text.Json;
 using Microsoft.Extensions.Logging;
 
-namespace Loom.Client;
+namespace Loom.Store;
 
 /// <summary>The settings of a <c>LoomClient</c>. The client copies and checks them when it is made.</summary>
 public sealed class LoomClientOptions
@@ -40,6 +40,15 @@ public sealed class LoomClientOptions
     /// <summary>How long one call may take, with all its attempts. From 100 ms to one hour. Default 15 s.</summary>
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>
+    /// How records and the payloads of jobs become JSON. Give every process the same. A trimmed or native program sets the
+    /// <c>Options</c> of its <c>JsonSerializerContext</c>. Default null: as <c>LoomSerializer.Json</c> does, with reflection.
+    /// </summary>
+    public JsonSerializerOptions? JsonOptions { get; set; }
+
     /// <summary>Gets a line for each change of server. Default null: none, or that of the host.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
+
+    internal static string[] Split(string endpoints) =>
+        endpoints?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) ?? [];
 }

@@ -208,6 +208,9 @@ internal static class ClientTranslation
             DeleteOperation delete => new() { RequestDeleteRange = Request(delete) },
             RangeOperation range => new() { RequestRange = Request(range.Query) },
             NestedOperation nested => new() { RequestTxn = Request(nested.Transaction, depth + 1) },
+
+            // etcd's messages have no such operation. loom.v1.Data takes an empty one for it.
+            ConflictOperation => new(),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };
 

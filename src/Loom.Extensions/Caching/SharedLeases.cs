@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using System.Security.Cryptography;
 using System.Text;
@@ -56,6 +57,7 @@ internal sealed class SharedLeases(ILoomStore store, string prefix)
     }
 
     /// <summary>The store does not have this lease any more. The next entry of its slot grants it again.</summary>
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     public void Forget(long lease)
     {
         lock (gate)

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Logging;
 using static Loom.Store.Conditions;
 
+#pragma warning disable RS0030 // IDistributedCache has synchronous members, and only those block.
 namespace Loom.Extensions.Caching;
 
 /// <summary>

@@ -6,11 +6,12 @@ using Loom.Store;
 using Microsoft.AspNetCore.DataProtection.Repositories;
 using Microsoft.Extensions.Logging;
 
+#pragma warning disable RS0030 // IXmlRepository has synchronous members, and only those block.
 namespace Loom.Extensions.DataProtection;
 
 /// <summary>
 /// The key ring: one key of the store for each XML element. The interface is synchronous, so calls block their thread,
-/// for <see cref="LoomOptions.RequestTimeout"/> at most.
+/// for <c>LoomOptions.RequestTimeout</c> at most.
 /// </summary>
 internal sealed class StoreXmlRepository(ILoomStore store, string prefix, ILogger log) : IDeletableXmlRepository
 {

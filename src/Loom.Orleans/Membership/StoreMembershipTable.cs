@@ -33,7 +33,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     public async Task<MembershipTableData> ReadRowAsync(SiloAddress key, CancellationToken cancellationToken = default)
     {
         TransactionResult read = await store
-            .TransactAsync(t => t.Get(keys.Version).Get(keys.Row(key)).Get(keys.Heartbeat(key)), cancellationToken)
+            .CommitAsync(t => t.Get(keys.Version).Get(keys.Row(key)).Get(keys.Heartbeat(key)), cancellationToken)
             .ConfigureAwait(false);
         return TableOf([.. read.Results.Cast<RangeResult>().SelectMany(range => range.Pairs)]);
     }
@@ -57,7 +57,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     /// <summary>A silo whose row was deleted leaves no heartbeat behind.</summary>
     public async Task UpdateIAmAliveAsync(MembershipEntry entry, CancellationToken cancellationToken = default) =>
         await store
-            .TransactAsync(
+            .CommitAsync(
                 t =>
                     t.When(Exists(keys.Row(entry.SiloAddress)))
                         .Put(keys.Heartbeat(entry.SiloAddress), SiloRow.EncodeHeartbeat(entry.IAmAliveTime)),
@@ -83,7 +83,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
             {
                 byte[] row = keys.Row(entry.SiloAddress);
                 await store
-                    .TransactAsync(
+                    .CommitAsync(
                         t =>
                             t.When(ModRevision(row) == KeyText.RevisionOf(tag))
                                 .Delete(KeyRange.Single(row))
@@ -132,7 +132,7 @@ internal sealed class StoreMembershipTable(ILoomStore store, LoomClusteringOptio
     {
         byte[] row = keys.Row(entry.SiloAddress);
         TransactionResult result = await store
-            .TransactAsync(
+            .CommitAsync(
                 t =>
                     t.When(ModRevision(keys.Version) == KeyText.RevisionOf(next.VersionEtag))
                         .When(ModRevision(row) == rowRevision)

@@ -52,7 +52,7 @@ internal sealed class StoreReminderTable(ILoomStore store, ReminderKeys keys) : 
         cancellationToken.ThrowIfCancellationRequested();
         byte[] key = keys.Row(grainId, reminderName);
         TransactionResult result = await store
-            .TransactAsync(
+            .CommitAsync(
                 t =>
                     t.When(Exists(key)).When(ModRevision(key) == KeyText.RevisionOf(eTag)).Delete(KeyRange.Single(key)),
                 cancellationToken

@@ -85,7 +85,7 @@ internal sealed class StoreGrainStorage(
     )
     {
         cancellationToken.ThrowIfCancellationRequested();
-        TransactionResult result = await store.TransactAsync(
+        TransactionResult result = await store.CommitAsync(
             t =>
                 t.When(ModRevision(key) == KeyText.RevisionOf(tag))
                     .Add(change)

@@ -1,5 +1,5 @@
+using Loom.Platform;
 using Loom.Raft.Model;
-using Loom.Raft.Options;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Bootstrap;

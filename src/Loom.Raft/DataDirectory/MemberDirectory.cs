@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Platform;
 using Loom.Raft.Log;
 using Loom.Raft.Model;
 using Loom.Raft.Platform;

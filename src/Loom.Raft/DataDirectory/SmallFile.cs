@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Loom.Platform;
 using Loom.Raft.Platform;
 
 namespace Loom.Raft.DataDirectory;

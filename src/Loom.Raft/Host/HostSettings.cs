@@ -1,5 +1,6 @@
+using Loom.Platform;
+using Loom.Platform.Tls;
 using Loom.Raft.Platform;
-using Loom.Raft.Tls;
 using Loom.Raft.Transport;
 using Microsoft.Extensions.Logging;
 

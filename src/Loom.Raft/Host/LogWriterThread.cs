@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Log;
 using Loom.Raft.Platform;

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Platform.Tls;
 using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Observers;
-using Loom.Raft.Tls;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Host;

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Loom.Platform;
 using Loom.Raft.Consensus;
-using Loom.Raft.Platform;
 #if LOOM_MUTATIONS
 using Loom.Raft.Diagnostics;
 #endif

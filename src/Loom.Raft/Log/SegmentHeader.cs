@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Raft.Log;
 

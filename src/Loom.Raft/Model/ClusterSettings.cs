@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Loom.Platform;
 using Loom.Raft.Options;
 
 namespace Loom.Raft.Model;

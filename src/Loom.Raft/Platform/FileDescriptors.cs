@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Platform;
 
 namespace Loom.Raft.Platform;
 

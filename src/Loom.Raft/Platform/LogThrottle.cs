@@ -1,3 +1,5 @@
+using Loom.Platform;
+
 namespace Loom.Raft.Platform;
 
 /// <summary>

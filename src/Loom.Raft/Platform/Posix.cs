@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Raft.Platform;

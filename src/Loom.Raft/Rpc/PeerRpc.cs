@@ -1,4 +1,4 @@
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Rpc;

@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Raft.Transport;
 
 namespace Loom.Raft.Rpc;

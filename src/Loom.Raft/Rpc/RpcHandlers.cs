@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Raft.Transport;
 using RpcHandler = System.Func<
     System.ReadOnlyMemory<byte>,

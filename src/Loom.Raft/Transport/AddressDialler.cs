@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 
 namespace Loom.Raft.Transport;
 

@@ -1,6 +1,6 @@
+using Loom.Platform.Tls;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
-using Loom.Raft.Tls;
 
 namespace Loom.Raft.Transport;
 

@@ -1,5 +1,5 @@
 using System.Net;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 
 namespace Loom.Raft.Transport;
 

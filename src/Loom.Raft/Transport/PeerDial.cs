@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Raft.Transport;
 

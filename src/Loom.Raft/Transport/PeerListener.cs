@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Platform.Tls;
 using Loom.Raft.Diagnostics;
 using Loom.Raft.Platform;
-using Loom.Raft.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 
 namespace Loom.Raft.Transport;
 

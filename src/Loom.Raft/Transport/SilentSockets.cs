@@ -1,5 +1,5 @@
 using System.Net.Sockets;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Raft.Transport;
 

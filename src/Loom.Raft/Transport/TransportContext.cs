@@ -1,4 +1,4 @@
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Raft.Transport;

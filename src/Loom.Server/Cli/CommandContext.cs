@@ -1,5 +1,5 @@
 using System.Collections;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Server.Cli;
 

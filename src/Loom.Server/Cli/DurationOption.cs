@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.Raft.Options;
+using Loom.Platform;
 
 namespace Loom.Server.Cli;
 

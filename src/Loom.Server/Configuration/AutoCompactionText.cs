@@ -1,5 +1,5 @@
 using System.Globalization;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Store.Model;
 
 namespace Loom.Server.Configuration;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Numerics;
+using Loom.Platform;
 using Loom.Raft.Options;
 
 namespace Loom.Server.Configuration;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using Loom.AspNetCore.Etcd.Tokens;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using Loom.Raft;
 using Loom.Server.Certificates;
+using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Configuration;

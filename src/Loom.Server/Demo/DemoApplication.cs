@@ -90,17 +90,21 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     private Task CreateClusterAsync(Random random, CancellationToken token)
     {
         string id = $"{site}-{Interlocked.Increment(ref nextId):D6}";
-        TransactionBuilder create = new TransactionBuilder()
-            .When(Conditions.Missing("clusters/" + id))
-            .Put(Bytes("clusters/" + id).Memory, DemoDocuments.Cluster(id, "tenant1", "user" + random.Next(5), random));
+        List<Operation> create =
+        [
+            new PutOperation(
+                Bytes("clusters/" + id).Memory,
+                DemoDocuments.Cluster(id, "tenant1", "user" + random.Next(5), random)
+            ),
+        ];
         for (int t = 1; t <= 3; t++)
         {
             string task = $"{id}-{t}";
-            create.Put(Bytes("tasks/" + task).Memory, DemoDocuments.Task(task, id, "QUEUED", "", 0));
-            jobs.Enqueue(create, Bytes(id).Memory, new JobOptions { Key = task });
+            create.Add(new PutOperation(Bytes("tasks/" + task).Memory, DemoDocuments.Task(task, id, "QUEUED", "", 0)));
+            create.Add(new NestedOperation(jobs.NewJob(Bytes(id).Memory, new JobOptions { Key = task }).Enqueue));
         }
 
-        return TransactAsync(create.Build(), token);
+        return TransactAsync(new([Conditions.Missing("clusters/" + id)], create, []), token);
     }
 
     /// <summary>The session of a user is state too, so every datacenter can serve that user.</summary>
@@ -108,7 +112,7 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     {
         string user = $"{site}-user{random.Next(200)}";
         return TransactAsync(
-            new TransactionBuilder().Put(Bytes("sessions/" + user).Memory, DemoDocuments.Session(user, random)).Build(),
+            new([], [new PutOperation(Bytes("sessions/" + user).Memory, DemoDocuments.Session(user, random))], []),
             token
         );
     }

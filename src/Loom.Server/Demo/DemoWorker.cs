@@ -76,9 +76,7 @@ internal static class DemoWorker
                 return;
             }
             catch (LoomException exception)
-                when (exception is { Outcome: Raft.WriteOutcome.NotApplied } and not FenceLostException
-                    && tries < MaxTries
-                )
+                when (exception is { Outcome: WriteOutcome.NotApplied } and not FenceLostException && tries < MaxTries)
             {
                 await Task.Delay(100);
             }

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Loom.Client.Options;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;

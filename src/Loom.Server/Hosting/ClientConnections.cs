@@ -1,7 +1,7 @@
 using System.Net;
 using Loom.AspNetCore.Errors;
+using Loom.Platform.Tls;
 using Loom.Raft.Platform;
-using Loom.Raft.Tls;
 using Microsoft.AspNetCore.Connections;
 
 namespace Loom.Server.Hosting;

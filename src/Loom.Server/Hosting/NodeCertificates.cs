@@ -1,7 +1,7 @@
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Loom.Server.Certificates;
 using Loom.Server.Configuration;
+using Loom.Store;
 using Loom.Store.Options;
 
 namespace Loom.Server.Hosting;

@@ -1,5 +1,5 @@
+using Loom.Platform.Tls;
 using Loom.Raft.Options;
-using Loom.Raft.Tls;
 using Loom.Server.Configuration;
 using Loom.Store.Diagnostics;
 using Loom.Store.Inspection;

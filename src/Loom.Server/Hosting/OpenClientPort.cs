@@ -1,6 +1,5 @@
 using System.Net;
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Loom.Server.Configuration;
 using Loom.Store;
 

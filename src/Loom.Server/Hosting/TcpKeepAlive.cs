@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Loom.Server.Hosting;

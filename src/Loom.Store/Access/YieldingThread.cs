@@ -1,5 +1,5 @@
 using System.Runtime.ExceptionServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Store.Access;
 

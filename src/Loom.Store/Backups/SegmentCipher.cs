@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Snapshots;
 
 namespace Loom.Store.Backups;

@@ -87,21 +87,8 @@ internal sealed class CommandFormatException(string message, bool isUnknownVersi
 /// </summary>
 internal static class CommandLimits
 {
-    /// <summary>
-    /// The largest value of etcd's --max-txn-ops here: operations in the largest of the three lists of a transaction;
-    /// nested ones share the rest. Each member holds its own setting before it proposes;
-    /// apply and the decoder hold this, so that members of different settings decide alike.
-    /// </summary>
-    public const int MaxOperations = LoomOptions.MaxTransactionOperationsLimit;
-
     /// <summary>etcd's default of --max-txn-ops.</summary>
     public const int DefaultOperations = 128;
-
-    /// <summary>Operations and conditions of one request together, before it is proposed.</summary>
-    public const int MaxOperationsTogether = 50_000;
-
-    /// <summary>Transactions inside of each other: all that look at one go down by recursion.</summary>
-    public const int MaxNesting = 128;
 
     /// <summary>
     /// No name of a user or role is decoded beyond this; the rule's own limit
@@ -119,10 +106,4 @@ internal static class CommandLimits
     /// No payload is decoded beyond this; the facade's own limit (LoomOptions.MaxRequestBytes) is lower.
     /// </summary>
     public const int MaxPayloadBytes = 16 * 1024 * 1024;
-
-    /// <summary>
-    /// Longest key: all keys are in memory, on every replica, for good; what is longer belongs into a value. (The key
-    /// index itself takes 4 MiB.)
-    /// </summary>
-    public const int MaxKeyBytes = 65_535;
 }

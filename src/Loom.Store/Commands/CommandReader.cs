@@ -1,5 +1,6 @@
 using System.Buffers;
 using Loom.Raft;
+using Loom.Store.Model;
 using MessagePack;
 
 namespace Loom.Store.Commands;
@@ -67,7 +68,7 @@ internal static class CommandReader
                 return new DeleteCommand(ReadDelete(ref reader));
             case (int)CommandKind.Transaction:
                 int room = payload.Length / LeastElementBytes;
-                return new TransactionCommand(ReadTransaction(ref reader, CommandLimits.MaxNesting, ref room));
+                return new TransactionCommand(ReadTransaction(ref reader, OperationLimits.MaxNesting, ref room));
             case (int)CommandKind.Compact:
                 Expect(ref reader, 1, "compact");
                 return new CompactCommand(reader.ReadInt64());
@@ -178,7 +179,7 @@ internal static class CommandReader
 
     private static int ReadElements(ref MessagePackReader reader, int nesting, ref int room)
     {
-        int count = ReadCount(ref reader, Math.Min(room, nesting == 0 ? 0 : CommandLimits.MaxOperations));
+        int count = ReadCount(ref reader, Math.Min(room, nesting == 0 ? 0 : OperationLimits.MaxOperations));
         room -= count;
         return count;
     }
@@ -196,6 +197,7 @@ internal static class CommandReader
                 2 => ReadDelete(ref reader),
                 3 => new RangeOperation(ReadQuery(ref reader)),
                 4 => new NestedOperation(ReadTransaction(ref reader, nesting - 1, ref room)),
+                5 => ReadConflict(ref reader),
                 _ => throw new CommandFormatException(
                     $"Operation tag {tag} is not known to this version.",
                     isUnknownVersion: true
@@ -262,5 +264,11 @@ internal static class CommandReader
         {
             throw new CommandFormatException($"A {what} of {count} fields; it has {fields}.");
         }
+    }
+
+    private static ConflictOperation ReadConflict(ref MessagePackReader reader)
+    {
+        reader.ReadNil();
+        return new();
     }
 }

@@ -11,7 +11,7 @@ namespace Loom.Store.Commands;
 ///             | [ format:2, kind, [ user, auth revision, body ] ]   a caller's
 /// put         = [ flags, key, value, lease ]                     flags: 1 previous pair, 2 ignore value, 4 ignore lease
 /// delete      = [ flags, start, end ]                            flags: 1 previous pairs
-/// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction
+/// transaction = [ [compare…], [operation…], [operation…] ]       operation = [ tag, body ]; tag: 1 put, 2 delete, 3 range, 4 transaction, 5 conflict (nil)
 /// compare     = [ target, result, start, end, number, value ]
 /// range       = [ flags, start, end, limit, revision, order, target, minMod, maxMod, minCreate, maxCreate ]     flags: 1 keys only, 2 count only
 /// compact     = [ revision ]
@@ -221,6 +221,10 @@ internal static class CommandWriter
                 case RangeOperation range:
                     writer.Write(3);
                     Write(ref writer, range.Query);
+                    break;
+                case ConflictOperation:
+                    writer.Write(5);
+                    writer.WriteNil();
                     break;
                 case NestedOperation nested:
                     writer.Write(4);

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Security.Cryptography;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Diagnostics;

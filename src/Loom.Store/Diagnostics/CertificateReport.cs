@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 
 namespace Loom.Store.Diagnostics;
 

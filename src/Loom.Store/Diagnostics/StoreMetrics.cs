@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Loom.Raft;
 using Loom.Raft.Diagnostics;
 
 namespace Loom.Store.Diagnostics;
@@ -11,22 +9,17 @@ namespace Loom.Store.Diagnostics;
 /// </summary>
 internal sealed class StoreMetrics : IDisposable
 {
-    public const string MeterName = "Loom.Store";
-
-    /// <summary>One activity for each write, if there is a listener: <c>loom.write</c>.</summary>
-    public static readonly ActivitySource Activities = new(MeterName);
+    public const string MeterName = StoreTelemetry.Name;
 
     private readonly MemberMeter meter;
     private readonly Histogram<double> write;
     private readonly Counter<long> failed;
-    private readonly Lazy<JobMetrics> jobs;
 
     /// <param name="member">The member's name.</param>
     /// <param name="directory">Its data directory. Two stores in one process may have the same name.</param>
     public StoreMetrics(string member, string directory)
     {
         meter = MeterOf(member, directory);
-        jobs = new(() => new JobMetrics(meter));
         write = meter.Duration(
             "loom.store.write.duration",
             "Time from the proposal of a write until it was applied here."
@@ -56,8 +49,7 @@ internal sealed class StoreMetrics : IDisposable
 
     public ReadCounter Reads { get; } = new();
 
-    /// <summary>Made at the first attempt, so a member without a worker has no such series.</summary>
-    public JobMetrics Jobs => jobs.Value;
+    public Meter Meter => meter;
 
     public void Written(TimeSpan time)
     {

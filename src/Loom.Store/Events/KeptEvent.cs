@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Events;

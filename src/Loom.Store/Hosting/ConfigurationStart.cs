@@ -21,14 +21,14 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
     /// <returns>The rest.</returns>
     /// <exception cref="LoomException">A value is no text, or the store has failed: the start of the host
     /// ends.</exception>
-    public List<StoreConfigurationSource> Begin(IEnumerable<StoreConfigurationSource> sources)
+    public async Task<List<StoreConfigurationSource>> BeginAsync(IEnumerable<StoreConfigurationSource> sources)
     {
         List<StoreConfigurationSource> later = [];
         foreach (StoreConfigurationSource source in sources)
         {
             try
             {
-                source.Attach(start.Store);
+                await source.AttachAsync(start.Store).ConfigureAwait(false);
             }
             catch (LoomException exception) when (exception.Code == LoomErrorCode.StateAwaited)
             {
@@ -45,7 +45,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
     {
         foreach (StoreConfigurationSource source in sources)
         {
-            while (!TryAttach(source))
+            while (!await TryAttachAsync(source).ConfigureAwait(false))
             {
                 await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
             }
@@ -58,11 +58,11 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
         }
     }
 
-    private bool TryAttach(StoreConfigurationSource source)
+    private async ValueTask<bool> TryAttachAsync(StoreConfigurationSource source)
     {
         try
         {
-            source.Attach(start.Store);
+            await source.AttachAsync(start.Store).ConfigureAwait(false);
             return true;
         }
         catch (LoomException exception)

@@ -3,6 +3,7 @@ using Loom.Store.Model;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 using static Loom.Store.Hosting.ConfigurationValues;
+using static Loom.Store.Hosting.ReplicaValues;
 
 namespace Loom.Store.Hosting;
 
@@ -15,21 +16,6 @@ namespace Loom.Store.Hosting;
 internal sealed class LoomConfiguration(IConfiguration configuration, string optionsName = "")
     : IValidateOptions<LoomOptions>
 {
-    private static readonly ConfigurationKeys<TlsOptions> TlsKeys = new ConfigurationKeys<TlsOptions>(
-        "a setting of TLS"
-    )
-        .Add(nameof(TlsOptions.CertificateFile), Text, (tls, value) => tls.CertificateFile = value)
-        .Add(nameof(TlsOptions.KeyFile), Text, (tls, value) => tls.KeyFile = value)
-        .Add(nameof(TlsOptions.TrustedCaFile), Text, (tls, value) => tls.TrustedCaFile = value)
-        .Add(nameof(TlsOptions.ClientCertificateRequired), Boolean, (tls, value) =>
-            tls.ClientCertificateRequired = value
-        )
-        .Add(nameof(TlsOptions.AllowedCommonNames), List, (tls, value) => tls.AllowedCommonNames = value)
-        .Add(nameof(TlsOptions.AllowedHostNames), List, (tls, value) => tls.AllowedHostNames = value)
-        .Add(nameof(TlsOptions.Protocols), Protocols, (tls, value) => tls.Protocols = value)
-        .Add(nameof(TlsOptions.CipherSuites), Suites, (tls, value) => tls.CipherSuites = value)
-        .Add(nameof(TlsOptions.TrustAnyCertificate), Boolean, (tls, value) => tls.TrustAnyCertificate = value);
-
     private static readonly ConfigurationKeys<LoomOptions> Keys = StoreOptionTable.All.Aggregate(
         new ConfigurationKeys<LoomOptions>("a setting of Loom"),
         AddKey
@@ -57,13 +43,6 @@ internal sealed class LoomConfiguration(IConfiguration configuration, string opt
         }
 
         Keys.Bind(configuration, options, errors);
-    }
-
-    public static TlsOptions Tls(IConfigurationSection section, List<string> errors)
-    {
-        TlsOptions tls = new();
-        TlsKeys.Bind(section, tls, errors);
-        return tls;
     }
 
     /// <summary>The type of an option decides how it is read.</summary>

@@ -133,7 +133,7 @@ internal sealed class LoomHostedService(
     private async Task ConfigureAsync(LoomOptions options, CancellationToken cancellationToken)
     {
         ConfigurationStart configuration = new(start, Log(options, "Loom.Store.Configuration"));
-        List<StoreConfigurationSource> later = configuration.Begin(configurations);
+        List<StoreConfigurationSource> later = await configuration.BeginAsync(configurations).ConfigureAwait(false);
         if (later.Count == 0)
         {
             start.Awaited = null;

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using static Loom.Store.Hosting.StoreServices;
 
 namespace Loom.Store.Hosting;
 
@@ -14,8 +15,6 @@ namespace Loom.Store.Hosting;
 /// </summary>
 internal static class StoreRegistration
 {
-    public static string KeyOf(string? name) => name ?? "";
-
     public static LoomBuilder Add(IServiceCollection services, string? name, Action<LoomOptions>? configure)
     {
         LoomBuilder.ThrowIfAsync(configure);
@@ -46,27 +45,6 @@ internal static class StoreRegistration
         return builder;
     }
 
-    /// <summary>What a replica and a client have in common. It comes before the store itself is added.</summary>
-    /// <exception cref="InvalidOperationException">The name has a store of the other kind.</exception>
-    public static void AddQueues(IServiceCollection services, string? name)
-    {
-        if (services.Any(service => service.ServiceType == typeof(StoreName) && KeyOf(name).Equals(service.ServiceKey)))
-        {
-            throw new InvalidOperationException(
-                "A replica and a client cannot be the same store. Nothing was added. Remove one, or give it another name with AddKeyedLoom or AddKeyedLoomClient."
-            );
-        }
-
-        services.AddKeyedSingleton<StoreName>(KeyOf(name));
-        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, queue) =>
-            LoomBuilder.QueueIn(provider, $"{queue}")
-        );
-        if (name is null)
-        {
-            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<LoomJobs>(LoomBuilder.DefaultQueue));
-        }
-    }
-
     private static void AddOptions(IServiceCollection services, string? name)
     {
         OptionsBuilder<LoomOptions> options = services.AddOptions<LoomOptions>(KeyOf(name));
@@ -86,7 +64,8 @@ internal static class StoreRegistration
     private static void AddStore(IServiceCollection services, string? name)
     {
         string key = KeyOf(name);
-        services.AddKeyedSingleton<StoreStart>(key);
+        services.AddKeyedSingleton(key, (provider, _) => new StoreStart(() => OptionsOf(provider, name).JsonOptions));
+        services.AddKeyedSingleton<IStoreOpening>(key, (provider, _) => StartOf(provider, name));
         if (name is null)
         {
             services.TryAddSingleton<ILoomReplica>(provider => StartOf(provider, name).Store);
@@ -102,10 +81,7 @@ internal static class StoreRegistration
 
         services.AddSingleton<IHostedService>(provider => new LoomHostedService(
             StartOf(provider, name),
-            () =>
-                name is null
-                    ? provider.GetRequiredService<IOptions<LoomOptions>>().Value
-                    : provider.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(name),
+            () => OptionsOf(provider, name),
             provider.GetKeyedServices<StoreConfigurationSource>(key),
             provider.GetService<IHostApplicationLifetime>()
         ));
@@ -131,6 +107,8 @@ internal static class StoreRegistration
     private static StoreStart StartOf(IServiceProvider provider, string? name) =>
         provider.GetRequiredKeyedService<StoreStart>(KeyOf(name));
 
-    /// <summary>Marks a name as taken.</summary>
-    private sealed class StoreName;
+    private static LoomOptions OptionsOf(IServiceProvider provider, string? name) =>
+        name is null
+            ? provider.GetRequiredService<IOptions<LoomOptions>>().Value
+            : provider.GetRequiredService<IOptionsMonitor<LoomOptions>>().Get(name);
 }

@@ -1,23 +1,28 @@
+using System.Text.Json;
+
 namespace Loom.Store.Hosting;
 
 /// <summary>
 /// How far a host has come with its store. The host makes its services before it opens the replica, so the store that
 /// they get is there from the first moment.
 /// </summary>
-internal sealed class StoreStart : IAsyncDisposable
+internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 {
     private readonly TaskCompletionSource opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? awaited;
 
-    public StoreStart() => Freshness = new ReplicaFreshness(Store);
+    public StoreStart(Func<JsonSerializerOptions?> json)
+    {
+        Store = new() { JsonOfHost = new(json) };
+        Freshness = new ReplicaFreshness(Store);
+    }
 
     public ReplicaFreshness Freshness { get; }
 
-    /// <summary>Completes when the store is open. That is after the host's start if the directory was in use.</summary>
     public Task Opened => opened.Task;
 
     /// <summary>The store that services get by injection. It says so when it is called too early.</summary>
-    public LoomStore Store { get; } = new();
+    public LoomStore Store { get; }
 
     /// <summary>Status, or null while the store is not open.</summary>
     public LoomStatus? Status => Store.IsOpen ? Store.Status : null;

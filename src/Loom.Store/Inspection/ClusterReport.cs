@@ -1,4 +1,5 @@
 using Loom.Store.Diagnostics;
+using Loom.Store.Model;
 
 namespace Loom.Store.Inspection;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Loom.Platform;
 using Loom.Raft.Platform;
 
 namespace Loom.Store.Inspection;

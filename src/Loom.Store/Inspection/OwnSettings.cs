@@ -1,6 +1,6 @@
 using System.Net;
+using Loom.Platform.Tls;
 using Loom.Raft.Options;
-using Loom.Raft.Tls;
 using Loom.Store.Model;
 
 namespace Loom.Store.Inspection;

@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft;
 using Loom.Raft.Options;
 using Loom.Raft.Topology;

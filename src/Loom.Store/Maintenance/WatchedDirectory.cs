@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Loom.Raft;
 using Loom.Store.Model;
 using Microsoft.Extensions.Logging;
@@ -295,6 +296,12 @@ public sealed class LoomOptions
     /// </summary>
     internal IReadOnlyDictionary<string, TimeSpan> TestPeerDelays { get; set; } =
         new SortedDictionary<string, TimeSpan>(StringComparer.Ordinal);
+
+    /// <summary>
+    /// How records and the payloads of jobs become JSON. Give every process the same. A trimmed or native program sets the
+    /// <c>Options</c> of its <c>JsonSerializerContext</c>. Default null: as <c>LoomSerializer.Json</c> does, with reflection.
+    /// </summary>
+    public JsonSerializerOptions? JsonOptions { get; set; }
 
     /// <summary>Where logs go. Default null: nowhere.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }

@@ -64,7 +64,4 @@ public sealed record LoomStatus
 
     /// <summary>What may be lost: "You can lose any one datacenter." (PlacementProof).</summary>
     public string Placement { get; init; } = "";
-
-    /// <summary>On a client: its own name and datacenter. All else describes its server. Null on a replica.</summary>
-    internal (string Name, string Datacenter)? Client { get; init; }
 }

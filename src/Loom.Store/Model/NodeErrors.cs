@@ -216,9 +216,6 @@ internal static class NodeErrors
             )
         );
 
-    public static LoomException Closed() =>
-        new(LoomErrorCode.Stopped, $"The store is closed. Nothing was applied. {Fix(LoomErrorCode.Stopped)}");
-
     public static ObjectDisposedException Disposed() =>
         new(
             "LoomStore",

@@ -1,6 +1,6 @@
+using Loom.Platform.Tls;
 using Loom.Raft;
 using Loom.Raft.Options;
-using Loom.Raft.Tls;
 
 namespace Loom.Store.Model;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.Platform;
 using Loom.Raft.Options;
 
 namespace Loom.Store.Model;

@@ -12,7 +12,7 @@ internal static class StoreOptionTable
 {
     // Constants, because LoomOptions makes them public.
     public const int LargestRequestBytes = 12 << 20;
-    public const int MostTransactionOperations = 10_000;
+    public const int MostTransactionOperations = OperationLimits.MaxOperations;
 
     /// <summary>What a <see cref="LoomOptions.QuotaBytes"/> of 0 stands for.</summary>
     public const long UsualQuotaBytes = 2L << 30;

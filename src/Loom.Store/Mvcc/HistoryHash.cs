@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Store.Mvcc;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.Intrinsics;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Store.Mvcc;
 

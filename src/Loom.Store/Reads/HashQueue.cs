@@ -46,7 +46,7 @@ internal sealed class HashQueue(LocalReads reads) : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
         finally
         {

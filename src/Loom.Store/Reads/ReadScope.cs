@@ -56,7 +56,7 @@ internal readonly struct ReadScope
             {
                 AddRead(nested.Transaction, applied, ranges);
             }
-            else
+            else if (operation is not ConflictOperation)
             {
                 ranges.Add(operation is RangeOperation read ? RangeOf(read.Query, applied) : KeyRange.All);
             }
@@ -117,7 +117,7 @@ internal readonly struct ReadScope
                         PutOperation put => [KeyRange.Single(put.Key)],
                         DeleteOperation delete => [delete.Range],
                         NestedOperation nested => WrittenBy(nested.Transaction),
-                        RangeOperation => [],
+                        RangeOperation or ConflictOperation => [],
                         _ => throw new ArgumentException($"unknown operation {operation}", nameof(transaction)),
                     }
                 );

@@ -13,8 +13,6 @@ namespace Loom.Store.Replica;
 /// </summary>
 internal sealed class ClientWrite
 {
-    public const int SecretBytes = 16;
-
     private readonly SessionOwner owner;
     private readonly ClientProposal place;
 
@@ -61,9 +59,9 @@ internal sealed class ClientWrite
     /// <exception cref="LoomException">InvalidRequest: no client has such a secret.</exception>
     public static SessionOwner OwnerOf(ReadOnlySpan<byte> secret)
     {
-        if (secret.Length != SecretBytes)
+        if (secret.Length != SessionLimits.SecretBytes)
         {
-            throw Invalid($"the secret of a session must have {SecretBytes} bytes");
+            throw Invalid($"the secret of a session must have {SessionLimits.SecretBytes} bytes");
         }
 
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];

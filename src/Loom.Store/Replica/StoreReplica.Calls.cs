@@ -274,7 +274,7 @@ internal sealed partial class StoreReplica
 
         await features.RequireAsync(body.Payload.Span, cancellationToken).ConfigureAwait(false);
 
-        using Activity? activity = StoreMetrics.Activities.StartActivity("loom.write");
+        using Activity? activity = StoreTelemetry.Activities.StartActivity("loom.write");
         _ = activity?.SetTag("loom.command", command.GetType().Name);
         long began = metrics is null ? 0 : time.GetTimestamp();
         ProposalResult response;
@@ -321,7 +321,7 @@ internal sealed partial class StoreReplica
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
         finally
         {

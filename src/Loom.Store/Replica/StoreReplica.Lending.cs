@@ -20,7 +20,7 @@ internal sealed partial class StoreReplica
             (command, cancellationToken) =>
                 Volatile.Read(ref lent.disposed) == 0
                     ? lent.ProposeAsync(command, cancellationToken)
-                    : throw NodeErrors.Closed()
+                    : throw Refusals.Closed()
         );
         return lent;
     }

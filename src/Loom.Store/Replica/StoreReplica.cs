@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
@@ -112,7 +113,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public LocalReads Reads { get; }
 
     /// <summary>Null: nothing is measured.</summary>
-    public JobMetrics? JobMetrics => metrics?.Jobs;
+    public Meter? Meter => metrics?.Meter;
 
     public HashQueue Hashes { get; }
 
@@ -182,7 +183,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     {
         if (Volatile.Read(ref disposed) != 0)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
     }
 

@@ -57,7 +57,8 @@ internal static class AuthChecks
         KeyRange range = permission.Range;
         return permission.Kind > PermissionKind.ReadWrite ? NotGiven
             : range.Start.IsEmpty || range.IsEmpty() ? EmptyRange
-            : range.Start.Length > CommandLimits.MaxKeyBytes || range.End.Length > CommandLimits.MaxKeyBytes ? LongKey
+            : range.Start.Length > OperationLimits.MaxKeyBytes || range.End.Length > OperationLimits.MaxKeyBytes
+                ? LongKey
             : null;
     }
 }

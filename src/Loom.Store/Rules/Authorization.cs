@@ -151,6 +151,7 @@ internal static class Authorization
                 PutOperation put => IsPermitted(put, grants),
                 DeleteOperation delete => IsPermitted(delete, grants),
                 RangeOperation range => grants.MayRead(range.Query.Range),
+                ConflictOperation => true,
                 NestedOperation nested => IsPermitted(nested.Transaction, grants),
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),
             };

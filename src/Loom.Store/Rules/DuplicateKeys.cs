@@ -1,4 +1,4 @@
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Commands;
 using Loom.Store.Model;
 
@@ -57,7 +57,7 @@ internal sealed class DuplicateKeys
             ReadOnlyMemory<byte> key;
             switch (operations[i])
             {
-                case RangeOperation:
+                case RangeOperation or ConflictOperation:
                     continue;
                 case PutOperation put:
                     key = put.Key;
@@ -120,7 +120,7 @@ internal sealed class DuplicateKeys
                 case NestedOperation:
                     nested++;
                     break;
-                case RangeOperation:
+                case RangeOperation or ConflictOperation:
                     break;
                 default:
                     throw new ArgumentOutOfRangeException(nameof(operations));

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.State;
 
@@ -48,7 +49,7 @@ internal static class ImportRule
     public static bool IsWellFormed(in ImportedRecord record) =>
         record.Main is > 1 and <= MaxRevision
         && record.Sub is >= 0 and <= MaxSub
-        && record.Key.Length is > 0 and <= CommandLimits.MaxKeyBytes
+        && record.Key.Length is > 0 and <= OperationLimits.MaxKeyBytes
         && (
             record.IsTombstone
                 ? record is { Create: 0, Lease: 0, Value.IsEmpty: true }

@@ -79,6 +79,7 @@ internal ref struct RequestWork(ReadView state)
                     || Add(KeyRange.Single(put.Key), state, true, 0),
                 DeleteOperation delete => Add(delete),
                 RangeOperation range => Add(range.Query),
+                ConflictOperation => true,
                 NestedOperation nested => Add(nested.Transaction),
                 _ => throw new ArgumentOutOfRangeException(nameof(operations)),
             };

@@ -47,7 +47,7 @@ internal static class SpaceCost
             {
                 PutOperation put => Of(put),
                 NestedOperation nested => Of(nested.Transaction),
-                DeleteOperation or RangeOperation => 0,
+                DeleteOperation or RangeOperation or ConflictOperation => 0,
                 _ => throw new ArgumentOutOfRangeException(nameof(branch)),
             };
         }

@@ -5,7 +5,7 @@ namespace Loom.Store.Rules;
 
 /// <summary>
 /// A transaction, in etcd's order of steps: all compares first, nested ones too, against the state before it; then,
-/// along the branches taken, what may refuse it (puts, then the revisions of ranges); only then the operations, in
+/// along the branches taken, what may refuse it (a conflict, puts, then the revisions of ranges); only then the operations, in
 /// order, later ones seeing earlier writes. One refusal and nothing is written.
 /// </summary>
 internal static class TransactionRule
@@ -15,12 +15,19 @@ internal static class TransactionRule
         List<bool> path = [];
         Choose(transaction, state, path);
         int at = 0;
-        LoomErrorCode refusal = Check(transaction, state, path, ref at, static (operation, view) => operation switch
-            {
-                PutOperation put => CheckPut(put, view),
-                DeleteOperation or RangeOperation => 0,
-                _ => throw new ArgumentOutOfRangeException(nameof(operation)),
-            });
+
+        // X1: a conflict comes first, because a stale read may be why a put names a key or a lease that is gone.
+        LoomErrorCode refusal = Check(transaction, state, path, ref at, static (operation, _) =>
+            operation is ConflictOperation ? LoomErrorCode.Conflict : 0
+        );
+        if (refusal == 0)
+        {
+            at = 0;
+            refusal = Check(transaction, state, path, ref at, static (operation, view) =>
+                operation is PutOperation put ? CheckPut(put, view) : 0
+            );
+        }
+
         if (refusal == 0)
         {
             refusal = CheckRanges(transaction, state, path);

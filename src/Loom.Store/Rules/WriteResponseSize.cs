@@ -59,6 +59,7 @@ internal static class WriteResponseSize
             PutOperation put => put.PreviousValue ? RangeWeight.Of(new RangeQuery(KeyRange.Single(put.Key)), state) : 0,
             DeleteOperation delete => delete.PreviousValues ? RangeWeight.Of(new RangeQuery(delete.Range), state) : 0,
             RangeOperation range => RangeWeight.Of(range.Query, state),
+            ConflictOperation => 0,
             NestedOperation nested => Weigh(nested.Transaction, state),
             _ => throw new ArgumentOutOfRangeException(nameof(operation)),
         };

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 
 namespace Loom.Store.Snapshots;
 

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Text;
 using Loom.Raft;
 using Loom.Raft.Transport;
-using Loom.Store.Commands;
 using Loom.Store.Model;
 
 namespace Loom.Store.State;
@@ -170,8 +169,8 @@ internal static class AuthStateCodec
         for (int i = 0; i < permissions.Length; i++)
         {
             byte kind = reader.Byte();
-            byte[] start = reader.Bytes(reader.Count(CommandLimits.MaxKeyBytes), CommandLimits.MaxKeyBytes);
-            byte[] end = reader.Bytes(reader.Count(CommandLimits.MaxKeyBytes), CommandLimits.MaxKeyBytes);
+            byte[] start = reader.Bytes(reader.Count(OperationLimits.MaxKeyBytes), OperationLimits.MaxKeyBytes);
+            byte[] end = reader.Bytes(reader.Count(OperationLimits.MaxKeyBytes), OperationLimits.MaxKeyBytes);
             permissions[i] = new Permission((PermissionKind)kind, new KeyRange(start, end));
             if (
                 kind > (byte)PermissionKind.ReadWrite

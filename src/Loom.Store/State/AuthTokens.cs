@@ -1,4 +1,4 @@
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Model;
 
 namespace Loom.Store.State;

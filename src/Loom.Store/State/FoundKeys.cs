@@ -1,5 +1,5 @@
 using System.Numerics;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Model;
 
 namespace Loom.Store.State;

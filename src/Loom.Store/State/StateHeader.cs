@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.State;

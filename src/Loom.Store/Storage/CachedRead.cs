@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Storage;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Mvcc;
 
 namespace Loom.Store.Storage;

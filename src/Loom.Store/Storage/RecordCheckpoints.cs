@@ -190,7 +190,7 @@ internal sealed class RecordCheckpoints(
             errors.ThrowIfAny();
             if (closed)
             {
-                throw NodeErrors.Closed();
+                throw Refusals.Closed();
             }
 
             Thread.Sleep(1);

@@ -30,7 +30,7 @@ internal sealed class RecordErrors(Action<Exception>? onError)
     {
         if (closed)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
 
         ThrowIfAny();
@@ -41,11 +41,11 @@ internal sealed class RecordErrors(Action<Exception>? onError)
         if (Volatile.Read(ref first) is { } exception)
         {
             throw closed
-                ? NodeErrors.Closed()
+                ? Refusals.Closed()
                 : new LoomException(
                     LoomErrorCode.Failed,
                     $"The record store of this replica failed and serves nothing more: {exception.Message}",
-                    Raft.WriteOutcome.Unknown,
+                    WriteOutcome.Unknown,
                     exception
                 );
         }

@@ -103,7 +103,7 @@ internal sealed class VerifiedReads(
         }
         catch (ObjectDisposedException)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
     }
 

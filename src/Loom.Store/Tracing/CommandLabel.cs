@@ -48,7 +48,7 @@ internal static class CommandLabel
                     PutOperation put => put.Key,
                     DeleteOperation delete => delete.Range.Start,
                     NestedOperation nested => KeyOf(nested.Transaction),
-                    RangeOperation => default,
+                    RangeOperation or ConflictOperation => default,
                     _ => throw new ArgumentOutOfRangeException(nameof(transaction)),
                 }
             )

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Threading.Channels;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Diagnostics;
 using Microsoft.Extensions.Logging;
 

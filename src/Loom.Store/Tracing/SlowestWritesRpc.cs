@@ -1,6 +1,6 @@
 using System.Text.Json;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 
 namespace Loom.Store.Tracing;
 

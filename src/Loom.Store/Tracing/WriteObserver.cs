@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Commands;
 using Microsoft.Extensions.Logging;
 

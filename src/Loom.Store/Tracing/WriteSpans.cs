@@ -114,7 +114,7 @@ internal static class WriteSpans
 
         // A span without a length would end when it is disposed of.
         long ticks = Math.Max(1, (to - from)?.Ticks ?? 0);
-        return StoreMetrics
+        return StoreTelemetry
             .Activities.StartActivity(name, ActivityKind.Internal, parent, startTime: began)
             ?.SetEndTime(began.UtcDateTime.AddTicks(ticks));
     }

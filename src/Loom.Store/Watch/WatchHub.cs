@@ -141,7 +141,7 @@ internal sealed class WatchHub
             closed = true;
         }
 
-        EndAll(NodeErrors.Closed);
+        EndAll(Refusals.Closed);
     }
 
     /// <summary>
@@ -201,7 +201,7 @@ internal sealed class WatchHub
     {
         lock (gate)
         {
-            watcher.EndWith(NodeErrors.Closed());
+            watcher.EndWith(Refusals.Closed());
             TakeOut(watcher);
         }
     }
@@ -350,7 +350,7 @@ internal sealed class WatchHub
     {
         if (closed)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
 
         // A state is condemned first, and its watches are ended under this lock afterwards (S5). A watch that came later

@@ -130,7 +130,7 @@ internal sealed class MemoryRecordStore(
     {
         if (closed)
         {
-            throw NodeErrors.Closed();
+            throw Refusals.Closed();
         }
     }
 }

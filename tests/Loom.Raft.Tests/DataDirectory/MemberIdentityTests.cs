@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Platform;
 using Loom.Testing.Disk;

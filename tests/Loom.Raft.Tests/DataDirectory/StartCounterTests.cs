@@ -1,6 +1,6 @@
+using Loom.Platform;
 using Loom.Raft.DataDirectory;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Loom.Testing.Disk;
 using NUnit.Framework;
 

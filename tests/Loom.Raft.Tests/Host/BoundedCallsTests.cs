@@ -1,5 +1,5 @@
+using Loom.Platform;
 using Loom.Raft.Host;
-using Loom.Raft.Platform;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;

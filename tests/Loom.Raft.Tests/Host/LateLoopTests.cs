@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Platform;
 using Loom.Raft.Host;
-using Loom.Raft.Platform;
 using Loom.TestSupport;
 using NUnit.Framework;
 

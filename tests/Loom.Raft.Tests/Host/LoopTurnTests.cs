@@ -1,3 +1,4 @@
+using Loom.Platform;
 using Loom.Raft.Host;
 using Loom.Raft.Platform;
 using Loom.Raft.Replica;

@@ -1,5 +1,5 @@
+using Loom.Platform;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Loom.TestSupport;
 using NUnit.Framework;
 

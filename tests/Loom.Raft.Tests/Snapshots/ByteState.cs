@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Raft.Tests.Snapshots;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using CsCheck;
+using Loom.Platform;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Loom.Raft.Snapshots;
 using Loom.TestSupport;
 using NUnit.Framework;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Loom.Platform;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Loom.Raft.Snapshots;
 using Loom.Raft.Tests.Transport;
 using Loom.Raft.Transport;

@@ -1,5 +1,5 @@
 using System.Net;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Tls;

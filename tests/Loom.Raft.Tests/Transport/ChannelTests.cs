@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
+using Loom.Platform;
 using Loom.Raft.Consensus;
-using Loom.Raft.Platform;
 using Loom.Raft.Proposals;
 using Loom.Raft.Transport;
 using Loom.TestSupport;

@@ -1,5 +1,5 @@
+using Loom.Platform;
 using Loom.Raft.Model;
-using Loom.Raft.Platform;
 using Loom.Raft.Tests.Host;
 using Loom.Raft.Transport;
 using Loom.TestSupport;

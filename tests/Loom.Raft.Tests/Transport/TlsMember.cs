@@ -1,5 +1,5 @@
-using Loom.Raft.Platform;
-using Loom.Raft.Tls;
+using Loom.Platform;
+using Loom.Platform.Tls;
 using Loom.Raft.Transport;
 using Loom.Server.Certificates;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Server.Errors;
+using Loom.Store;
 using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Cli;

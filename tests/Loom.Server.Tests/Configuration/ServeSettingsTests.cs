@@ -1,5 +1,5 @@
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Options;
 using Loom.Server.Configuration;
 using Loom.Store;
 using Loom.Store.Options;

@@ -1,5 +1,5 @@
-using Loom.Raft;
 using Loom.Server.Hosting;
+using Loom.Store;
 using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;

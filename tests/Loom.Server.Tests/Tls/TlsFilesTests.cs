@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
 using Loom.Server.Certificates;
+using Loom.Store;
 using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Tls;

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Raft.Proposals;
 using Loom.Simulation.History;
 

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Access;
 using Loom.TestSupport;
 using NUnit.Framework;

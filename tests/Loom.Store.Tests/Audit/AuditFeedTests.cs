@@ -18,8 +18,8 @@ internal sealed class AuditFeedTests : AuditFixture
         await PutAsync(store.As(LoomIdentity.Anonymous), "open");
         await Users.EnableAsync(store);
         AuthToken token = await store.Auth.AuthenticateAsync("ann", "ann's secret");
-        ILoomStore ann = store.As(LoomIdentity.OfToken(token.Text));
-        ILoomStore root = store.As(LoomIdentity.OfUser("root"));
+        ILoomReplica ann = store.As(LoomIdentity.OfToken(token.Text));
+        ILoomReplica root = store.As(LoomIdentity.OfUser("root"));
         await PutAsync(ann, "a/1", "a/2");
         await ann.TransactAsync(
             new Transaction(
@@ -126,7 +126,7 @@ internal sealed class AuditFeedTests : AuditFixture
         using CancellationTokenSource limit = new(TimeSpan.FromMinutes(2));
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
-        ILoomStore ann = store.As(LoomIdentity.OfUser("ann"));
+        ILoomReplica ann = store.As(LoomIdentity.OfUser("ann"));
         AssertRefused(() => ReadAsync(ann), LoomErrorCode.PermissionDenied);
         AssertRefused(() => ReadAsync(store.As(LoomIdentity.Anonymous)), LoomErrorCode.AuthenticationRequired);
         await store.Auth.GrantRoleAsync("ann", "root");

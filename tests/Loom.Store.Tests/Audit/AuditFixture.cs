@@ -18,7 +18,7 @@ internal abstract class AuditFixture
 
     protected static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    protected static async Task PutAsync(ILoomStore store, params string[] keys)
+    protected static async Task PutAsync(ILoomReplica store, params string[] keys)
     {
         foreach (string key in keys)
         {
@@ -27,7 +27,7 @@ internal abstract class AuditFixture
     }
 
     /// <summary>Without the records of members: a new cluster raises its feature level at a time of its own.</summary>
-    protected static async Task<List<AuditRecord>> ReadAsync(ILoomStore store, AuditQuery? query = null) =>
+    protected static async Task<List<AuditRecord>> ReadAsync(ILoomReplica store, AuditQuery? query = null) =>
         (await ReadAllAsync(store, query)).FindAll(record => record.Operation != "members");
 
     protected static async Task<string> NextLineAsync(IAsyncEnumerator<AuditRecord> feed)
@@ -39,7 +39,7 @@ internal abstract class AuditFixture
         return Line(feed.Current);
     }
 
-    protected static async Task<List<AuditRecord>> ReadAllAsync(ILoomStore store, AuditQuery? query = null)
+    protected static async Task<List<AuditRecord>> ReadAllAsync(ILoomReplica store, AuditQuery? query = null)
     {
         List<AuditRecord> records = [];
         await foreach (AuditRecord record in store.Diagnostics.AuditAsync(query))
@@ -50,7 +50,7 @@ internal abstract class AuditFixture
         return records;
     }
 
-    protected static async Task<string[]> LinesAsync(ILoomStore store, AuditQuery? query = null) =>
+    protected static async Task<string[]> LinesAsync(ILoomReplica store, AuditQuery? query = null) =>
         [.. (await ReadAsync(store, query)).Select(Line)];
 
     /// <summary>"ann put +a", or "gap reason=snapshot".</summary>

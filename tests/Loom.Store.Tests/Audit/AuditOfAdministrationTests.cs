@@ -13,7 +13,7 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
     {
         await using LoomStore store = await OpenAsync();
         await Users.EnableAsync(store);
-        ILoomStore root = store.As(LoomIdentity.OfUser("root"));
+        ILoomReplica root = store.As(LoomIdentity.OfUser("root"));
         AssertRefused(
             async () => await store.As(LoomIdentity.OfUser("ann")).Maintenance.OpenBackupAsync(),
             LoomErrorCode.PermissionDenied
@@ -104,7 +104,7 @@ internal sealed class AuditOfAdministrationTests : AuditFixture
         );
     }
 
-    private static Task FloodAsync(ILoomStore store) =>
+    private static Task FloodAsync(ILoomReplica store) =>
         PutAsync(store, [.. Enumerable.Range(0, 40).Select(i => i + new string('k', 40_000))]);
 
     /// <summary>Without puts, and with one line for gaps in a row.</summary>

@@ -40,7 +40,7 @@ internal sealed class ScheduledBackupsTests : BackupFolderTest
         using (IHost host = builder.Build())
         {
             await host.StartAsync();
-            ILoomStore store = host.Services.GetRequiredService<ILoomStore>();
+            ILoomReplica store = host.Services.GetRequiredService<ILoomReplica>();
             await store.PutAsync("a"u8.ToArray(), Secret);
             for (int i = 0; i < 3; i++)
             {

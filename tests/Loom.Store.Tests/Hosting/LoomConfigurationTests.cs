@@ -21,7 +21,14 @@ internal sealed class LoomConfigurationTests
         string[] options =
         [
             .. Names(typeof(LoomOptions))
-                .Where(name => name is not (nameof(LoomOptions.LoggerFactory) or nameof(LoomOptions.BackupStorage))),
+                .Where(name =>
+                    name
+                        is not (
+                            nameof(LoomOptions.LoggerFactory)
+                            or nameof(LoomOptions.BackupStorage)
+                            or nameof(LoomOptions.JsonOptions)
+                        )
+                ),
             .. Names(typeof(TlsOptions)).Select(name => "PeerTls:" + name),
         ];
         Assert.That(LoomConfiguration.KeyNames, Is.EquivalentTo(options));

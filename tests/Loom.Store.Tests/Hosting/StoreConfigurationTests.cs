@@ -37,7 +37,7 @@ internal sealed class StoreConfigurationTests
         );
 
         // A transaction arrives whole.
-        await store.TransactAsync(t =>
+        await store.CommitAsync(t =>
             t.Delete(KeyRange.Single(B("config/Logging/Level")))
                 .Put(B("config/Logging/Sinks/0"), B("file"))
                 .Put(B("config/Logging/Sinks/1"), B("console"))
@@ -128,7 +128,7 @@ internal sealed class StoreConfigurationTests
                     throw new InvalidOperationException("nobody's");
                 })
             .Build();
-        await store.TransactAsync(t => t.Put(B("config/a"), Binary).Put(B("config/b"), B("2")));
+        await store.CommitAsync(t => t.Put(B("config/a"), Binary).Put(B("config/b"), B("2")));
         await Wait.UntilAsync(() => configuration["b"] == "2");
         Assert.That(configuration["a"], Is.EqualTo("1"));
         Assert.That(faults.Single(), Does.Contain("the value of config/a"));

@@ -115,7 +115,7 @@ internal sealed class JobFaultTests
             {
                 // The first enqueue may have failed. If it has not, this one must change nothing.
                 // An enqueue replaces a cancelled or dead job, and a worker may put one aside at this moment.
-                await store.TransactAsync(t =>
+                await store.CommitAsync(t =>
                 {
                     t.When(Conditions.Missing(jobs.Keys.Cancelled[id])).When(Conditions.Missing(jobs.Keys.Dead[id]));
                     jobs.Enqueue(t, default, OptionsOf(id));
@@ -252,7 +252,10 @@ internal sealed class JobFaultTests
             }
 
             await permits.WaitAsync(token);
-            await job.CompleteAsync(t => t.Put($"out/{job.Id}/result", 1).Update<int>("total", n => n + 1), token);
+            await job.CompleteAsync(
+                async t => await t.Put($"out/{job.Id}/result", 1).UpdateAsync<int>("total", n => n + 1),
+                token
+            );
         }
     }
 }

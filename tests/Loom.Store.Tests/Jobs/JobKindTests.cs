@@ -118,14 +118,15 @@ internal sealed partial class JobKindTests
     }
 
     [Test]
-    public async Task A_schedule_writes_its_payload_with_the_given_type_information()
+    public async Task A_schedule_writes_its_payload_with_the_JSON_options_of_its_store()
     {
-        await using LoomTestStore test = new();
+        await using LoomTestStore test = new(new LoomOptions { JsonOptions = Json.Default.Options });
         using IHost host = await StartAsync(test, loom =>
-            loom.AddJobSchedule("q", "host", "@daily", new CreateVm("a"), Json.Default.CreateVm)
+            loom.AddJobSchedule("q", "host", "@daily", new CreateVm("a"))
+                .Services.Configure<LoomOptions>(options => options.JsonOptions = Json.Default.Options)
         );
         LoomJobs jobs = new(test.Store, "q");
-        await jobs.ScheduleAsync("call", "@daily", new CreateVm("a"), Json.Default.CreateVm);
+        await jobs.ScheduleAsync("call", "@daily", new CreateVm("a"));
         await Wait.UntilAsync(async () => (await jobs.ListSchedulesAsync()).Count == 2, "both are stored");
         Assert.That(
             (await jobs.ListSchedulesAsync()).Select(one => (one.Options.Kind, S(one.Payload))),

@@ -15,7 +15,7 @@ internal sealed class JobQueueTests
         LoomJobs jobs = new(test.Store, "mail");
         foreach (string attempt in (string[])["first", "second"])
         {
-            await test.Store.TransactAsync(t =>
+            await test.Store.CommitAsync(t =>
             {
                 t.When(Missing("order")).Put(B("order"), B(attempt));
                 jobs.Enqueue(t, B(attempt));
@@ -166,7 +166,7 @@ internal sealed class JobQueueTests
         await test.Store.PutAsync(B("loom/jobs/stray"), default);
         foreach (int[] some in Enumerable.Range(0, 1_100).Chunk(100))
         {
-            await test.Store.TransactAsync(t =>
+            await test.Store.CommitAsync(t =>
                 Array.ForEach(some, i =>
                     jobs.Enqueue(t, default, new() { Key = $"{i:D4}", Priority = i == 700 ? 1 : 0 })
                 )

@@ -1,7 +1,7 @@
 using DotNext.Threading;
 using Loom.Raft;
 using Loom.Store.Jobs;
-using Loom.Store.Tests.Typed;
+using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using Microsoft.Extensions.Time.Testing;
 using NUnit.Framework;

@@ -144,12 +144,12 @@ internal sealed class JobSampleTests
         await jobs.EnqueueAsync(default);
         await using JobClaim job = await worker.NextAsync();
         int builds = 0;
-        await job.CompleteAsync(t =>
+        await job.CompleteAsync(async t =>
         {
-            t.Update<int>("count", n => n + 1);
+            await t.UpdateAsync<int>("count", n => n + 1);
             if (++builds == 1)
             {
-                Typed.Shop.Outside(async () => await test.Store.PutAsync("count", 10));
+                Records.Shop.Outside(async () => await test.Store.PutAsync("count", 10));
             }
         });
         Assert.That((builds, test.Store.Get<int>("count")), Is.EqualTo((2, 11)));
@@ -217,7 +217,10 @@ internal sealed class JobSampleTests
                 await job.HeartbeatAsync(page, t => t.Put($"pages/{job.Id}/{page}", "text"), cancellationToken);
             }
 
-            await job.CompleteAsync(t => t.Update<int>($"exported/{payload.User}", n => n + 1), cancellationToken);
+            await job.CompleteAsync(
+                async t => await t.UpdateAsync<int>($"exported/{payload.User}", n => n + 1),
+                cancellationToken
+            );
         }
     }
     // end

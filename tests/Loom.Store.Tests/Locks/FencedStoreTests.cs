@@ -22,7 +22,7 @@ internal sealed class FencedStoreTests
         node.Deduplicates = true;
         node.Fault = write => write ? null : new Raft.RaftException(Raft.RaftErrorCode.NoQuorum, "cut off");
         Assert.That(
-            async () => await fenced.TransactAsync(t => t.When(Exists(A)).Otherwise().Put(A, default)),
+            async () => await fenced.CommitAsync(t => t.When(Exists(A)).Otherwise().Put(A, default)),
             Throws.TypeOf<OutcomeUnknownException>()
         );
         Assert.That(store.Get(A), Is.Not.Null);
@@ -89,7 +89,7 @@ internal sealed class FencedStoreTests
             Is.EqualTo((5L, 1L, B))
         );
         Assert.That((await fenced.DeleteAsync(KeyRange.Single(A))).Deleted, Is.Zero);
-        TransactionResult built = await fenced.TransactAsync(t => t.When(Missing(A)).Put(A, A));
+        TransactionResult built = await fenced.CommitAsync(t => t.When(Missing(A)).Put(A, A));
         Assert.That((built.Succeeded, built.Revision.Number, built.Results.Count), Is.EqualTo((true, 6L, 1)));
         Assert.That(
             async () => await fenced.PutAsync(A, A, lease: 77),

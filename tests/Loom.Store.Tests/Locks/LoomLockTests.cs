@@ -58,7 +58,7 @@ internal sealed class LoomLockTests
             async () => await held.Store.PutAsync("report/state", "done"),
             async () => await held.Store.AddAsync("report/state", 1),
             async () => await held.Store.CommitAsync(t => t.Put("report/state", 1)),
-            async () => await held.Store.TransactAsync(t => t.Nested(put)),
+            async () => await held.Store.CommitAsync(t => t.Nested(put)),
         ];
 
         foreach (Func<Task> write in writes)

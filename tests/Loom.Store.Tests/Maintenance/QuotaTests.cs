@@ -36,11 +36,11 @@ internal sealed class QuotaTests
         )!;
         Assert.That(
             (refused.Code, refused.Outcome, node.Proposals),
-            Is.EqualTo((LoomErrorCode.NoSpace, Raft.WriteOutcome.NotApplied, proposals)),
+            Is.EqualTo((LoomErrorCode.NoSpace, WriteOutcome.NotApplied, proposals)),
             "the log does not get longer by it"
         );
         await Assert.ThrowsAsync<LoomException>(async () =>
-            await store.TransactAsync(t =>
+            await store.CommitAsync(t =>
                 t.When(new Compare(KeyRange.Single("a"u8.ToArray()), CompareTarget.Version, CompareResult.Greater))
                     .Put("a"u8.ToArray(), new byte[1])
             )

@@ -28,7 +28,11 @@ internal static class OptionProperties
         [
             .. typeof(TOptions)
                 .GetProperties()
-                .Where(property => property.CanWrite && property.PropertyType != typeof(ILoggerFactory)),
+                .Where(property =>
+                    property.CanWrite
+                    && property.PropertyType != typeof(ILoggerFactory)
+                    && property.PropertyType != typeof(System.Text.Json.JsonSerializerOptions)
+                ),
         ];
         List<string> differences =
         [

@@ -4,7 +4,7 @@ using Loom.Store;
 namespace Newcomer;
 
 /// <summary>Ten first tasks, as an application writes them with one using. <c>FirstTasksTests</c> runs them.</summary>
-internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
+internal sealed class FirstTasks(ILoomReplica store, CancellationToken ct)
 {
     public async Task<Revision> PutAsync() => await store.PutAsync("greeting", "hello", ct);
 
@@ -49,7 +49,7 @@ internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
 
     public async Task<bool> ReplaceAsync(Revision expected)
     {
-        TransactionResult result = await store.TransactAsync(
+        TransactionResult result = await store.CommitAsync(
             t =>
                 t.When(Conditions.ModRevision("greeting") == expected)
                     .Put("greeting", "hi")
@@ -101,7 +101,7 @@ internal sealed class FirstTasks(ILoomStore store, CancellationToken ct)
         {
             try
             {
-                await store.TransactAsync(t => t.When(Conditions.Missing("order/1")).Put("order/1", "paid"), ct);
+                await store.CommitAsync(t => t.When(Conditions.Missing("order/1")).Put("order/1", "paid"), ct);
                 return unknown;
             }
             catch (LoomException exception) when (exception.IsTransient || exception is OutcomeUnknownException)

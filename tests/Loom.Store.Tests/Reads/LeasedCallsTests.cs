@@ -2,7 +2,7 @@ using System.Text;
 using Loom.Raft;
 using Loom.Raft.Model;
 using Loom.Store.Commands;
-using Loom.Store.Tests.Typed;
+using Loom.Store.Tests.Records;
 using Loom.TestSupport;
 using NUnit.Framework;
 

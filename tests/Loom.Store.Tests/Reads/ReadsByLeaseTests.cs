@@ -1,6 +1,6 @@
 using System.Reflection;
 using System.Text;
-using Loom.Store.Tests.Typed;
+using Loom.Store.Tests.Records;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Reads;
@@ -15,7 +15,7 @@ internal sealed class ReadsByLeaseTests
     {
         ["a key"] = async store => await store.GetAsync<int>("b"),
         ["a range"] = async store => (await store.RangeAsync(KeyRange.Prefix("people/"))).Count,
-        ["a record in chunks"] = async store => await new People(store).Map.GetAsync(30),
+        ["a record of a map"] = async store => await new People(store).Map.GetAsync(30),
         ["the records of a map"] = async store => await new People(store).Map.All().KeysAsync(),
         ["the records of an index"] = async store =>
             await new People(store).ByEmail.All().SumAsync(user => user.Notes.Length),

@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Loom.Platform;
 using Loom.Raft;
-using Loom.Raft.Platform;
 using Loom.Store.Snapshots;
 using Loom.TestSupport;
 using NUnit.Framework;
@@ -164,7 +164,7 @@ internal sealed class BackupArchiveTests
         return await BackupOfAsync(store);
     }
 
-    internal static async Task<byte[]> BackupOfAsync(ILoomStore store)
+    internal static async Task<byte[]> BackupOfAsync(ILoomReplica store)
     {
         await using Stream backup = await store.Maintenance.OpenBackupAsync();
         using MemoryStream archive = new();

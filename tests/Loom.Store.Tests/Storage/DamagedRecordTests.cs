@@ -1,4 +1,3 @@
-using Loom.Raft;
 using Loom.Store.Storage;
 using NUnit.Framework;
 

@@ -242,7 +242,7 @@ internal sealed class Transcript : IDisposable
             return Propose(new TransactionCommand(transaction));
         }
 
-        if (RequestChecks.CheckForm(transaction, Limits) is { } fault)
+        if (OperationChecks.CheckForm(transaction, Limits) is { } fault)
         {
             return $"refused: {fault.Code}";
         }
@@ -254,7 +254,7 @@ internal sealed class Transcript : IDisposable
     private string RunRange(string[] words)
     {
         RangeQuery query = Query(words);
-        if (RequestChecks.Check(query) is { } fault)
+        if (OperationChecks.Check(query) is { } fault)
         {
             return $"refused: {fault.Code}";
         }

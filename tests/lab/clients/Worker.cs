@@ -76,7 +76,7 @@ internal sealed class Worker(ILoomStore store, string node, int process, Random 
         Compare isOld = new(KeyRange.Single(key), CompareTarget.Value, CompareResult.Equal, Value: Bytes(old));
         return RecordAsync("cas", key, new[] { old, value }, value, async line =>
         {
-            TransactionResult swap = await store.TransactAsync(t => t.When(isOld).Put(Bytes(key), Bytes(value)));
+            TransactionResult swap = await store.CommitAsync(t => t.When(isOld).Put(Bytes(key), Bytes(value)));
             line["result"] = swap.Succeeded;
             lastRead[key] = swap.Succeeded ? value : null;
             return (swap.Revision, swap.Succeeded, swap.Deduplicated);

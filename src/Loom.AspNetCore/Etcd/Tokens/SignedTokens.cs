@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Grpc.Core;
@@ -51,6 +52,11 @@ internal sealed class SignedTokens(TokenKey key, TimeSpan timeToLive, TimeProvid
     }
 
     /// <summary>Whose token it is. Null: it is malformed, has another signature, or is not valid at this time.</summary>
+    [SuppressMessage(
+        "ApiDesign",
+        "RS0030",
+        Justification = "The key is in memory, so the validation completes before it returns."
+    )]
     public LoomIdentity? Read(string token)
     {
         // The handler has no keys to fetch, so its task is complete. It returns a failure, and does not throw it.

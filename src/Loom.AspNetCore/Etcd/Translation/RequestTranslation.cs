@@ -106,7 +106,12 @@ internal static class RequestTranslation
     /// <summary>
     /// The limit counts the longest of the three lists; a nested transaction gets what its parent left.
     /// </summary>
-    public static Transaction Txn(Wire.TxnRequest request, int maxOperations, long maxBytes = 0)
+    public static Transaction Txn(
+        Wire.TxnRequest request,
+        int maxOperations,
+        long maxBytes = 0,
+        Operation? empty = null
+    )
     {
         int used = Math.Max(request.Compare.Count, Math.Max(request.Success.Count, request.Failure.Count));
         if (used > maxOperations)
@@ -124,8 +129,8 @@ internal static class RequestTranslation
 
         return new Transaction(
             Compares(request.Compare),
-            Operations(request.Success, maxOperations - used),
-            Operations(request.Failure, maxOperations - used)
+            Operations(request.Success, maxOperations - used, empty),
+            Operations(request.Failure, maxOperations - used, empty)
         )
         {
             MaxBytes = maxBytes,
@@ -151,7 +156,11 @@ internal static class RequestTranslation
         return true;
     }
 
-    private static List<Operation> Operations(RepeatedField<Wire.RequestOp> operations, int maxOperations)
+    private static List<Operation> Operations(
+        RepeatedField<Wire.RequestOp> operations,
+        int maxOperations,
+        Operation? empty
+    )
     {
         List<Operation> list = new(operations.Count);
         foreach (Wire.RequestOp operation in operations)
@@ -163,11 +172,11 @@ internal static class RequestTranslation
                     Wire.RequestOp.RequestOneofCase.RequestPut => Put(operation.RequestPut),
                     Wire.RequestOp.RequestOneofCase.RequestDeleteRange => Delete(operation.RequestDeleteRange),
                     Wire.RequestOp.RequestOneofCase.RequestTxn => new NestedOperation(
-                        Txn(operation.RequestTxn, maxOperations)
+                        Txn(operation.RequestTxn, maxOperations, empty: empty)
                     ),
 
-                    // An operation that is none: etcd says "key not found".
-                    _ => throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
+                    // An operation that is none: etcd says "key not found". Loom's own client gives it a meaning.
+                    _ => empty ?? throw EtcdError.Refused(LoomErrorCode.KeyNotFound),
                 }
             );
         }

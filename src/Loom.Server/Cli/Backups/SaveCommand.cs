@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store;
 

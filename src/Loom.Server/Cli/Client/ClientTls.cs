@@ -1,6 +1,6 @@
 using Loom.Client.Options;
-using Loom.Raft;
-using Loom.Raft.Tls;
+using Loom.Platform.Tls;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Client;
 

@@ -1,11 +1,10 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Client;
 using Loom.Client.Calls;
 using Loom.Client.Connections;
 using Loom.Client.Options;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Store;
 

@@ -4,7 +4,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Client.Connections;
 using Loom.Client.Options;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Client;

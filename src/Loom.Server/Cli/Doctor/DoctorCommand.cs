@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Loom.AspNetCore.Doctor;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Store.Inspection;
 using Loom.Store.Options;
 

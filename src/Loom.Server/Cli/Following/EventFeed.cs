@@ -2,7 +2,7 @@ using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Calls;
 using Loom.Client.Protos;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 using Loom.Store;

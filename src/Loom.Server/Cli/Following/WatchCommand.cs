@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Keys;
 using Loom.Server.Cli.Output;

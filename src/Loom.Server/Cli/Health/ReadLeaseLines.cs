@@ -1,5 +1,5 @@
 using Loom.AspNetCore.Admin.Protos;
-using Loom.Raft.Options;
+using Loom.Platform;
 
 namespace Loom.Server.Cli.Health;
 

@@ -3,9 +3,10 @@ using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Store.Apply;
 using Loom.Store.Commands;
+using Loom.Store.Model;
 using Loom.Store.Mvcc;
 using Loom.Store.Rules;
 using Loom.Store.State;
@@ -152,8 +153,8 @@ internal sealed class EtcdSnapshot
         )
         {
             throw new InvalidDataException(
-                record.Key.Length > CommandLimits.MaxKeyBytes
-                    ? $"the key of revision {record.Main} is longer than {CommandLimits.MaxKeyBytes} bytes, which Loom does not take"
+                record.Key.Length > OperationLimits.MaxKeyBytes
+                    ? $"the key of revision {record.Main} is longer than {OperationLimits.MaxKeyBytes} bytes, which Loom does not take"
                     : $"the record of revision {record.Main} does not follow from those before it"
             );
         }

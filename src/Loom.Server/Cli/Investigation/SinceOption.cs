@@ -1,6 +1,6 @@
 using System.Globalization;
 using Loom.AspNetCore.Admin;
-using Loom.Raft.Options;
+using Loom.Platform;
 
 namespace Loom.Server.Cli.Investigation;
 

@@ -1,5 +1,5 @@
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 

@@ -1,4 +1,4 @@
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Processes;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Processes;
 using Loom.Server.Errors;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
-using Loom.Raft.Options;
+using Loom.Platform;
 using Loom.Server.Cli.Health;
 using Loom.Server.Cli.Output;
 using Loom.Server.Errors;

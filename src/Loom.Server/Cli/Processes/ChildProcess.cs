@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Errors;
 using Loom.Server.Hosting;
 

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Processes;

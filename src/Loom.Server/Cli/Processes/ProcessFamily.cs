@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Server.Cli.Processes;
 

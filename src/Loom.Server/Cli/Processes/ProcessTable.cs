@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Loom.Raft.Platform;
+using Loom.Platform;
 
 namespace Loom.Server.Cli.Processes;
 

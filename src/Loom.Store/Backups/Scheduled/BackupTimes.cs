@@ -1,5 +1,6 @@
 using Cronos;
-using Loom.Raft.Options;
+using Loom.Platform;
+using Loom.Store.Model;
 
 namespace Loom.Store.Backups;
 

@@ -25,8 +25,12 @@ internal sealed class EachKindTests
             request.Success.Add(operation);
         }
 
+        request.Success.Add(new Wire.RequestOp());
+
         Assert.That(
-            RequestTranslation.Txn(request, 128).Success.Select(operation => operation.GetType()),
+            RequestTranslation
+                .Txn(request, 128, empty: new ConflictOperation())
+                .Success.Select(operation => operation.GetType()),
             Is.EquivalentTo(Kinds.Of(typeof(Operation)).Select(operation => operation.GetType()))
         );
     }

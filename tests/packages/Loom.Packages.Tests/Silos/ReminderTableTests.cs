@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Text;
-using Loom.Raft;
 using Loom.Store;
 using Loom.Testing;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,0 +1,107 @@
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Loom.Store.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Loom.Store;
+
+/// <summary>What <c>AddLoom</c> returns: extensions hang on to it.</summary>
+public sealed partial class LoomBuilder
+{
+    internal LoomBuilder(IServiceCollection services, string? name = null) => (Services, Name) = (services, name);
+
+    /// <summary>The services that the store was added to.</summary>
+    public IServiceCollection Services { get; }
+
+    /// <summary>The name that <c>AddKeyedLoom</c> gave the store. Null for the store of <c>AddLoom</c>.</summary>
+    public string? Name { get; }
+
+    /// <summary>Finds this builder's store in a host that was built. Extensions use it, so they work with every store.</summary>
+    /// <param name="provider">The services of the host.</param>
+    public ILoomStore GetStore(IServiceProvider provider) => StoreIn(provider, Name);
+
+    /// <summary>For extensions: refuses an async callback that sets options.</summary>
+    /// <remarks>An async lambda compiles as an Action. What it sets after its first await would come too late.</remarks>
+    /// <exception cref="ArgumentException">The callback is async.</exception>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void ThrowIfAsync(Delegate? configure)
+    {
+        // A native program may have no metadata of the method.
+        if (
+            RuntimeFeature.IsDynamicCodeSupported
+            && configure?.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false) == true
+        )
+        {
+            throw new ArgumentException(
+                "The callback that sets the options is async, and Loom cannot await it. Nothing was added. Await the values first, then set them in a plain callback.",
+                nameof(configure)
+            );
+        }
+    }
+
+    /// <summary>
+    /// Adds work that one process of the fleet does at a time: the one that leads the election of this name, in the
+    /// same line as <c>etcdctl elect NAME</c>. It begins when the host has started and this process is elected;
+    /// a process that dies is followed by another one after <see cref="LeaderServiceOptions.TimeToLive"/>, one that
+    /// stops in order at once. Several services may be added, each under a name of its own.
+    /// </summary>
+    /// <param name="name">The election's name, the same in every process; no other one may begin with it and a
+    /// <c>/</c>.</param>
+    /// <param name="configure">Changes the settings.</param>
+    /// <typeparam name="T">The service; what its constructor asks for is injected.</typeparam>
+    public LoomBuilder AddLeaderService<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T
+    >(string name, Action<LeaderServiceOptions>? configure = null)
+        where T : class, ILeaderService
+    {
+        ThrowIfAsync(configure);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        LeaderServiceOptions options = new();
+        configure?.Invoke(options);
+        options.Check();
+        Services.AddSingleton<IHostedService>(provider => new LeaderServiceRunner<T>(
+            GetStore(provider),
+            provider,
+            name,
+            options,
+            provider.GetService<ILoggerFactory>()
+        )
+        {
+            Opened = OpenedOf(provider),
+        });
+        return this;
+    }
+
+    /// <summary>
+    /// Lets a host's configuration have the keys under a prefix: <c>config/Logging/Level</c> is <c>Logging:Level</c>.
+    /// They are there from the moment at which the store is open, which is before hosted services start and after the
+    /// host was built: what is read while it is built comes from its other sources. A member that has no data yet gets
+    /// them later (<see cref="LoomConfigurationOptions.HoldsStart"/>). See <see cref="LoomConfigurationOptions"/> for
+    /// what happens to values that cannot be read, and without a quorum.
+    /// </summary>
+    /// <param name="configuration">The host's: <c>builder.Configuration</c>.</param>
+    /// <param name="prefix">Of the keys, with the separator: <c>config/</c>. Empty: all keys.</param>
+    /// <param name="configure">Changes the settings.</param>
+    public LoomBuilder AddConfiguration(
+        IConfigurationBuilder configuration,
+        string prefix,
+        Action<LoomConfigurationOptions>? configure = null
+    )
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        StoreConfigurationSource source = new(LoomConfigurationOptions.Create(prefix, configure));
+        configuration.Add(source);
+        Services.AddKeyedSingleton(StoreServices.KeyOf(Name), source);
+        return this;
+    }
+
+    internal static ILoomStore StoreIn(IServiceProvider provider, string? name) =>
+        name is null ? provider.GetRequiredService<ILoomStore>() : provider.GetRequiredKeyedService<ILoomStore>(name);
+
+    private Task OpenedOf(IServiceProvider provider) =>
+        provider.GetKeyedService<IStoreOpening>(StoreServices.KeyOf(Name))?.Opened ?? Task.CompletedTask;
+}

@@ -1,0 +1,40 @@
+using Loom.Store;
+using Loom.Store.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+#pragma warning disable IDE0130 // extension methods stand where their type does, so that callers find them
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>The health of a store.</summary>
+public static class LoomHealthChecksBuilderExtensions
+{
+    /// <summary>
+    /// Makes sure that the host checks its <see cref="ILoomStore"/>, as <c>loom-ready</c> with the tag <c>ready</c>.
+    /// <c>AddLoom</c> and <c>AddLoomClient</c> add their checks by themselves, and those stay. Any other store is healthy
+    /// while it has a quorum.
+    /// </summary>
+    /// <param name="builder">What <c>AddHealthChecks</c> returns.</param>
+    /// <param name="name">The name of a keyed store. Its check is <c>loom-ready-NAME</c>. Default null: the host's store.</param>
+    public static IHealthChecksBuilder AddLoom(this IHealthChecksBuilder builder, string? name = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        string check = name is null ? "loom-ready" : $"loom-ready-{name}";
+
+        // After all other registrations, because the store may be added later than this call.
+        builder.Services.PostConfigure<HealthCheckServiceOptions>(options =>
+        {
+            if (!options.Registrations.Any(known => known.Name == check))
+            {
+                options.Registrations.Add(
+                    new(
+                        check,
+                        provider => new StoreHealthCheck(LoomBuilder.StoreIn(provider, name)),
+                        HealthStatus.Unhealthy,
+                        ["ready", "quorum"]
+                    )
+                );
+            }
+        });
+        return builder;
+    }
+}

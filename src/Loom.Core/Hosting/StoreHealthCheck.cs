@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Loom.Store.Hosting;
+
+/// <summary>Healthy if the store has a quorum. A client's server must also respond, and accept the client's user.</summary>
+internal sealed class StoreHealthCheck(ILoomStore store) : IHealthCheck
+{
+    // Enough to leave a frozen server, and less than a call's own time.
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    public async Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context,
+        CancellationToken cancellationToken = default
+    )
+    {
+        using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(Timeout);
+        try
+        {
+            StoreInfo info = await store.GetInfoAsync(timeout.Token).ConfigureAwait(false);
+            return info.HasQuorum
+                ? HealthCheckResult.Healthy(
+                    null,
+                    new Dictionary<string, object> { ["revision"] = info.Revision.Number }
+                )
+                : HealthCheckResult.Unhealthy(
+                    "No leader with a quorum is known: writes and linearizable reads wait; local reads work."
+                );
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return HealthCheckResult.Unhealthy("No server responds. The log of Loom.Client says why.");
+        }
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
+        {
+            return HealthCheckResult.Unhealthy(exception.Message);
+        }
+    }
+}

@@ -1,0 +1,34 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace Loom.Store.Hosting;
+
+/// <summary>The services that each kind of store has in a host. They are keyed by the name of the store's options.</summary>
+internal static class StoreServices
+{
+    public static string KeyOf(string? name) => name ?? "";
+
+    /// <summary>What a replica and a client have in common. It comes before the store itself is added.</summary>
+    /// <exception cref="InvalidOperationException">The name has a store of the other kind.</exception>
+    public static void AddQueues(IServiceCollection services, string? name)
+    {
+        if (services.Any(service => service.ServiceType == typeof(StoreName) && KeyOf(name).Equals(service.ServiceKey)))
+        {
+            throw new InvalidOperationException(
+                "A replica and a client cannot be the same store. Nothing was added. Remove one, or give it another name with AddKeyedLoom or AddKeyedLoomClient."
+            );
+        }
+
+        services.AddKeyedSingleton<StoreName>(KeyOf(name));
+        services.TryAddKeyedSingleton(KeyedService.AnyKey, (provider, queue) =>
+            LoomBuilder.QueueIn(provider, $"{queue}")
+        );
+        if (name is null)
+        {
+            services.TryAddSingleton(provider => provider.GetRequiredKeyedService<LoomJobs>(LoomBuilder.DefaultQueue));
+        }
+    }
+
+    /// <summary>Marks a name as taken.</summary>
+    private sealed class StoreName;
+}

@@ -1,0 +1,117 @@
+using System.Text;
+using Loom.Store.Model;
+
+namespace Loom.Store.Jobs;
+
+/// <summary>The queues on one replica, for the dashboard, the metrics and the doctor. It needs no quorum, and its work is bounded.</summary>
+internal static class QueueSurvey
+{
+    public const int MostQueues = 50;
+
+    // So many open jobs, and so many timers, are read to find a job that is due.
+    private const int Sample = 20;
+
+    public static TransactionRunner Local(ILoomStore store) =>
+        (read, token) => store.TransactAsync(read, ReadConsistency.Local, token);
+
+    /// <summary>As <c>LoomJobs.NamesAsync</c>, but with a bound.</summary>
+    public static (List<string> Names, bool More) NamesOf(ILoomLocalStore store)
+    {
+        List<string> names = [];
+        KeyRange rest = KeyRange.Prefix(JobKeys.Root);
+        int root = rest.Start.Length;
+        for (int reads = 0; store.Range(new(rest) { Limit = 1, KeysOnly = true }).Pairs is [KeyValue first]; reads++)
+        {
+            if (reads == MostQueues)
+            {
+                return (names, true);
+            }
+
+            int length = first.Key.Span[root..].IndexOf((byte)'/');
+            ReadOnlySpan<byte> name = first.Key.Span.Slice(root, Math.Max(0, length));
+            if (
+                System.Text.Unicode.Utf8.IsValid(name)
+                && Encoding.UTF8.GetString(name) is var text
+                && JobKeys.IsName(text)
+            )
+            {
+                names.Add(text);
+            }
+
+            rest = rest with
+            {
+                Start = length < 0 ? JobReads.After(first.Key) : KeyRange.Prefix(first.Key[..(root + length + 1)]).End,
+            };
+        }
+
+        return (names, false);
+    }
+
+    /// <summary>The first <see cref="MostQueues"/> queues by name. Empty while the replica cannot be read.</summary>
+    public static async Task<List<QueueReport>> OfAllAsync(ILoomLocalStore store, CancellationToken token)
+    {
+        List<QueueReport> queues = [];
+        try
+        {
+            foreach (string name in NamesOf(store).Names)
+            {
+                queues.Add(await OfAsync(store, new LoomJobs(Local(store), name), token).ConfigureAwait(false));
+            }
+
+            return queues;
+        }
+        catch (LoomException)
+        {
+            // The other metrics and findings say why, and must still be given.
+            return [];
+        }
+    }
+
+    public static async Task<QueueReport> OfAsync(ILoomLocalStore store, LoomJobs queue, CancellationToken token)
+    {
+        JobQueueStatus status = await queue.GetStatusAsync(token).ConfigureAwait(false);
+        bool isIdle = status is { Waiting: > 0, Running: 0, IsPaused: false };
+        return new QueueReport
+        {
+            Name = queue.Name,
+            Waiting = status.Waiting,
+            Running = status.Running,
+            Done = status.Done,
+            Dead = status.Dead,
+            Cancelled = status.Cancelled,
+            IsPaused = status.IsPaused,
+            Limit = status.Limit,
+            StalledSeconds = isIdle ? LongestDue(store, queue.Keys) : 0,
+        };
+    }
+
+    /// <summary>In seconds. Without a worker no timer fires, so a job that is due may still be parked.</summary>
+    private static double LongestDue(ILoomLocalStore store, JobKeys keys)
+    {
+        DateTimeOffset now = store.Time.GetUtcNow();
+        IEnumerable<KeyValue> parked = store
+            .Range(new(keys.Timer.All) { Limit = Sample, KeysOnly = true })
+            .Pairs.Select(pair =>
+                keys.TimerOf(pair.Key) is { } timer && timer.Time <= now ? store.Get(keys.Parked[timer.Id]) : null
+            )
+            .OfType<KeyValue>();
+        JobRecord[] records =
+        [
+            .. store
+                .Range(new(keys.Open.All) { Limit = Sample })
+                .Pairs.Concat(parked)
+                .Select(pair => JobRecord.Read(pair.Value)),
+        ];
+
+        // No worker may take a job while an earlier one of its concurrency key waits for its next attempt.
+        HashSet<string?> heldUp =
+        [
+            .. records.Where(record => record.DueAt > now).Select(record => record.ConcurrencyKey),
+        ];
+        return records
+            .Where(record => record.ConcurrencyKey is null || !heldUp.Contains(record.ConcurrencyKey))
+            .Select(record => (now - (record.DueAt ?? record.CreatedAt)).TotalSeconds)
+            .Append(0)
+            .Max();
+    }
+}

@@ -1,0 +1,121 @@
+using System.Text;
+using Loom.Store.Diagnostics;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Loom.Store.Locks;
+
+/// <summary>
+/// The way to a hold: a lease, a claim, a wait. Whatever ends it on the way, nothing stays behind (but for the rest of
+/// the lease's time, where the cluster cannot be reached).
+/// </summary>
+internal sealed class Campaign
+{
+    private const int MaxClaims = 3;
+
+    private readonly ILoomStore store;
+    private readonly LoomLockOptions options;
+    private readonly ILogger log;
+
+    /// <param name="store">The store.</param>
+    /// <param name="name">What is claimed.</param>
+    /// <param name="options">Copied.</param>
+    public Campaign(ILoomStore store, string name, LoomLockOptions? options)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        this.store = store;
+        this.options = options?.Copy() ?? new LoomLockOptions();
+        this.options.Check();
+        log = (this.options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store.Lock");
+        Name = name;
+        Line = new LockQueue(store, Encoding.UTF8.GetBytes(name));
+    }
+
+    public string Name { get; }
+
+    public LockQueue Line { get; }
+
+    /// <summary>Waits for the hold. Null: the wait timed out.</summary>
+    public async ValueTask<LockHandle?> RunAsync(
+        ReadOnlyMemory<byte> value,
+        CancellationToken timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        for (int tries = 1; ; tries++)
+        {
+            RenewedLease lease = await RenewedLease
+                .GrantAsync(store, options.TimeToLive, options.TimeProvider ?? store.Time, cancellationToken)
+                .ConfigureAwait(false);
+            LockHandle? hold = null;
+            try
+            {
+                hold = await WaitAsync(lease, value, timeout, cancellationToken).ConfigureAwait(false);
+                return hold;
+            }
+            catch (LoomException exception)
+                when (exception.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound && tries < MaxClaims)
+            {
+                log.LogWarning(
+                    StoreEvents.PlaceInQueueLost,
+                    "The claim to {Name} was lost while it waited ({Why}), and begins again at the end of the line.",
+                    Name,
+                    lease.Reason ?? exception.Message
+                );
+            }
+            catch (OperationCanceledException)
+                when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                return null;
+            }
+            finally
+            {
+                if (hold is null)
+                {
+                    await lease.DisposeAsync().ConfigureAwait(false);
+                }
+            }
+        }
+    }
+
+    private async ValueTask<LockHandle> WaitAsync(
+        RenewedLease lease,
+        ReadOnlyMemory<byte> value,
+        CancellationToken timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        using CancellationTokenSource lives = CancellationTokenSource.CreateLinkedTokenSource(
+            cancellationToken,
+            lease.Lost
+        );
+        using CancellationTokenSource waits = CancellationTokenSource.CreateLinkedTokenSource(lives.Token, timeout);
+        try
+        {
+            LockEntry claim = await Retries
+                .RunAsync(() => Line.EnterAsync(lease.Id, value, lives.Token), lives.Token)
+                .ConfigureAwait(false);
+            Revision at = await Line.TryWaitAsync(claim, waits.Token, lives.Token).ConfigureAwait(false);
+            StoreInfo info = await store.GetInfoAsync(lives.Token).ConfigureAwait(false);
+            return lease.Lives
+                ? new LockHandle(store, Name, lease, claim, info.Epoch, at, log)
+                : throw FenceErrors.ClaimLost(claim.Key);
+        }
+        catch (OperationCanceledException exception)
+        {
+            if (!lease.Lost.IsCancellationRequested && await Line.ObstacleAsync().ConfigureAwait(false) is { } obstacle)
+            {
+                string why = FenceErrors.InQueue(obstacle.Key) + " Delete it, or choose another name.";
+                throw cancellationToken.IsCancellationRequested
+                    ? new OperationCanceledException(why, exception, cancellationToken)
+                    : new InvalidOperationException(why);
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+            throw lease.Lost.IsCancellationRequested
+                ? FenceErrors.ClaimLost(Line.KeyOf(lease.Id))
+                : new OperationCanceledException("The wait has timed out.", exception, timeout);
+        }
+    }
+}

@@ -1,0 +1,227 @@
+using Loom.Store.Locks;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Writes under a fence: each one carries the condition that its holder's claim stands into the log, where every
+/// replica checks it in the same step in which it applies the write. A holder that was paused, cut off or believed
+/// dead, and goes on after another one has taken over, cannot write, whatever it knows. Safe from any thread; as
+/// durable and visible as writes of <see cref="ILoomStore"/>.
+/// </summary>
+/// <remarks>
+/// A refused write throws <see cref="FenceLostException"/> (not applied). A transaction whose own conditions do not
+/// hold is a response, as always: <see cref="TransactionResult.Succeeded"/> is false then.
+/// The fence takes one of a transaction's 128 conditions, and one of the 128 operations of its failure branch; a
+/// failure branch that writes counts with the longest of the other lists, as a nested transaction does.
+/// Nested transactions stand under the fence of the whole.
+/// </remarks>
+public sealed class FencedStore : ILoomKeys
+{
+    private readonly ILoomStore store;
+    private readonly Fence fence;
+    private readonly Action? lost;
+    private bool knowsEpoch;
+
+    /// <summary>
+    /// Writes under a token, which may have come from another process: a holder may let others work under its claim.
+    /// </summary>
+    public FencedStore(ILoomStore store, FencingToken token)
+        : this(store, token, knowsEpoch: false, lost: null) { }
+
+    internal FencedStore(ILoomStore store, FencingToken token, bool knowsEpoch, Action? lost)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentNullException.ThrowIfNull(token);
+        this.store = store;
+        this.lost = lost;
+        this.knowsEpoch = knowsEpoch;
+        fence = new Fence(token);
+    }
+
+    /// <summary>What each write shows.</summary>
+    public FencingToken Token => fence.Token;
+
+    /// <summary>The store behind the fence, for the reads and leases of typed writes.</summary>
+    internal ILoomStore Unfenced => store;
+
+    /// <summary>The prefix of the lock's claims. Empty: it is not known, or the fence belongs to no lock.</summary>
+    internal ReadOnlyMemory<byte> Queue { get; init; }
+
+    /// <summary>Puts a value; returns its revision.</summary>
+    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
+    public async ValueTask<Revision> PutAsync(
+        ReadOnlyMemory<byte> key,
+        ReadOnlyMemory<byte> value,
+        long lease = 0,
+        CancellationToken cancellationToken = default
+    ) =>
+        (
+            await PutAsync(new PutOperation(key, value) { Lease = lease }, cancellationToken).ConfigureAwait(false)
+        ).Revision;
+
+    /// <summary>Put with every option.</summary>
+    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
+    public async ValueTask<PutResult> PutAsync(PutOperation put, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(put);
+        TransactionResult result = await WriteAsync(put, cancellationToken).ConfigureAwait(false);
+        return result.Results is [PutResult response]
+            ? response
+            : new PutResult { Revision = result.Revision, Deduplicated = true };
+    }
+
+    /// <summary>
+    /// Deletes a key or range. Of a repeated one (<see cref="DeleteResult.Deduplicated"/>) the count is not known and
+    /// 0.
+    /// </summary>
+    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
+    public async ValueTask<DeleteResult> DeleteAsync(
+        DeleteOperation delete,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(delete);
+        TransactionResult result = await WriteAsync(delete, cancellationToken).ConfigureAwait(false);
+        return result.Results is [DeleteResult response]
+            ? response
+            : new DeleteResult
+            {
+                Revision = result.Revision,
+                Deleted = 0,
+                Deduplicated = true,
+            };
+    }
+
+    /// <summary>Deletes a key or range.</summary>
+    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
+    public ValueTask<DeleteResult> DeleteAsync(KeyRange range, CancellationToken cancellationToken = default) =>
+        DeleteAsync(new DeleteOperation(range), cancellationToken);
+
+    /// <summary>
+    /// Runs a transaction under the fence. One that only reads takes no log entry, and reads the fence with the given
+    /// consistency (default Linearizable).
+    /// </summary>
+    /// <exception cref="FenceLostException">The claim does not stand any more; not applied.</exception>
+    public async ValueTask<TransactionResult> TransactAsync(
+        Transaction transaction,
+        ReadConsistency? readOnlyConsistency = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        RequireOutsideQueue(new NestedOperation(transaction));
+        await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
+        TransactionResult result = await store
+            .TransactAsync(fence.Around(transaction), readOnlyConsistency, cancellationToken)
+            .ConfigureAwait(false);
+        if (result is { Succeeded: false, Deduplicated: true })
+        {
+            return await SettleAsync(transaction, result, cancellationToken).ConfigureAwait(false);
+        }
+
+        return fence.Validate(transaction, result) ?? throw Lost();
+    }
+
+    /// <summary>Reads a key. The fence guards writes only, so a former holder still reads.</summary>
+    public ValueTask<KeyValue?> GetAsync(
+        ReadOnlyMemory<byte> key,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken = default
+    ) => store.GetAsync(key, consistency, cancellationToken);
+
+    /// <summary>Reads a range. The fence guards writes only, so a former holder still reads.</summary>
+    public ValueTask<RangeResult> RangeAsync(
+        RangeQuery query,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken = default
+    ) => store.RangeAsync(query, consistency, cancellationToken);
+
+    private async ValueTask<TransactionResult> WriteAsync(Operation operation, CancellationToken cancellationToken)
+    {
+        RequireOutsideQueue(operation);
+        await RequireEpochAsync(cancellationToken).ConfigureAwait(false);
+        TransactionResult result = await store
+            .TransactAsync(new Transaction([fence.Stands], [operation], []), null, cancellationToken)
+            .ConfigureAwait(false);
+        return result.Succeeded ? result : throw Lost();
+    }
+
+    /// <summary>
+    /// The response of a transaction that took its other branch is lost (P2): was it the fence, or a condition of its
+    /// own? A claim that stands now stood then, because a create revision never comes back.
+    /// </summary>
+    private async ValueTask<TransactionResult> SettleAsync(
+        Transaction transaction,
+        TransactionResult result,
+        CancellationToken cancellationToken
+    )
+    {
+        KeyValue? claim;
+        try
+        {
+            claim = await store
+                .GetAsync(fence.Token.Key, ReadConsistency.Linearizable, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (Exception exception)
+            when (exception is LoomException or ObjectDisposedException && Fence.Writes(transaction.Failure))
+        {
+            // The fault of a read says "not applied", and the failure branch may have written.
+            throw FenceErrors.BranchUnread(fence.Token, exception);
+        }
+
+        if (claim?.CreateRevision == fence.Token.Revision)
+        {
+            return result;
+        }
+
+        throw Fence.Writes(transaction.Failure) ? FenceErrors.BranchUnknown(fence.Token) : Lost();
+    }
+
+    /// <summary>
+    /// A claim that a backup carried into another life of the state stands there, and means nothing. An epoch never
+    /// changes while a store is open; a member without a state does not know it yet.
+    /// </summary>
+    private async ValueTask RequireEpochAsync(CancellationToken cancellationToken)
+    {
+        if (Volatile.Read(ref knowsEpoch))
+        {
+            return;
+        }
+
+        await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
+        long epoch = (await store.GetInfoAsync(cancellationToken).ConfigureAwait(false)).Epoch;
+        if (epoch != fence.Token.Epoch)
+        {
+            throw FenceErrors.OtherEpoch(fence.Token, epoch);
+        }
+
+        Volatile.Write(ref knowsEpoch, true);
+    }
+
+    private void RequireOutsideQueue(Operation operation)
+    {
+        if (!Queue.IsEmpty && operation is NestedOperation { Transaction: var nested })
+        {
+            foreach (Operation inner in nested.Success.Concat(nested.Failure))
+            {
+                RequireOutsideQueue(inner);
+            }
+        }
+        else if (
+            !Queue.IsEmpty
+            && operation is PutOperation { Key: var key }
+            && key.Span.StartsWith(Queue.Span)
+            && !key.Span.SequenceEqual(Token.Key.Span)
+        )
+        {
+            throw new ArgumentException(FenceErrors.InQueue(key) + " Nothing was applied. Choose another key.");
+        }
+    }
+
+    private FenceLostException Lost()
+    {
+        lost?.Invoke();
+        return FenceErrors.FenceLost(fence.Token);
+    }
+}

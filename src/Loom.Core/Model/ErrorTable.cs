@@ -1,0 +1,281 @@
+namespace Loom.Store.Model;
+
+/// <summary>
+/// Every error code with its cause and what to do. Exceptions, the command line and docs/reference/errors.md are made
+/// from it.
+/// </summary>
+internal static class ErrorTable
+{
+    public static IReadOnlyList<LoomError> All { get; } =
+    [
+        new(
+            LoomErrorCode.InvalidRequest,
+            "invalid request",
+            "The request cannot work as it is.",
+            "Correct what the message names."
+        ),
+        new(
+            LoomErrorCode.EmptyKey,
+            "empty key",
+            "The key is empty, and a key has at least one byte.",
+            "Give a key; for all keys use: loom get --prefix ''."
+        ),
+        new(
+            LoomErrorCode.KeyNotFound,
+            "key not found",
+            "The put asks to keep the key's present value or lease, but the key does not exist.",
+            "Put the key with a value first."
+        ),
+        new(
+            LoomErrorCode.ValueProvided,
+            "value provided",
+            "A value is given together with 'ignore value' (--ignore-value).",
+            "Leave one of them out."
+        ),
+        new(
+            LoomErrorCode.LeaseProvided,
+            "lease provided",
+            "A lease is given together with 'ignore lease' (--ignore-lease).",
+            "Leave one of them out."
+        ),
+        new(
+            LoomErrorCode.RequestTooLarge,
+            "request too large",
+            "A request holds at most 1.5 MiB by default, so that one write cannot hold up all others.",
+            "Split the value, or raise --max-request-bytes (LoomOptions.MaxRequestBytes) on every member."
+        ),
+        new(
+            LoomErrorCode.NoQuorum,
+            "no quorum",
+            "This member has no contact with a leader that has a majority of the voters. Writes and linearizable reads wait for one. The other members may be working.",
+            "Ask all members with: loom status. Use one that has a quorum, or start those that have stopped. Until then a member that has data serves local reads: loom get KEY --consistency s (in the library: ReadConsistency.Local). If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md."
+        ),
+        new(
+            LoomErrorCode.Overloaded,
+            "overloaded",
+            "A queue of the member is full. The call was refused before it reached the log.",
+            "Try again after a moment, with fewer calls at once."
+        ),
+        new(
+            LoomErrorCode.DeadlineExceeded,
+            "deadline exceeded",
+            "The time for the call was over before its outcome was known. A write may have been applied, or may still be.",
+            "Read the key before you write it again."
+        ),
+        new(
+            LoomErrorCode.Stopped,
+            "stopped",
+            "The member is stopping, or is closed.",
+            "Call another member (loom: --endpoints HOST:PORT,HOST:PORT), or wait until this one is open again."
+        ),
+        new(
+            LoomErrorCode.Failed,
+            "member failed",
+            "The member met an error after which it must not continue, such as a failed flush of its disk. It acknowledges nothing more. The other members continue.",
+            "Read its log, repair the cause and start it again."
+        ),
+        new(
+            LoomErrorCode.Compacted,
+            "compacted",
+            "The revision has been compacted: its history is deleted.",
+            "Read at a newer revision, or without one."
+        ),
+        new(
+            LoomErrorCode.FutureRevision,
+            "future revision",
+            "The revision has not been written yet.",
+            "Use a revision that a response named, or none."
+        ),
+        new(
+            LoomErrorCode.LeaseNotFound,
+            "lease not found",
+            "The lease does not exist, or it has expired.",
+            "Grant a new lease (loom lease grant SECONDS), or put without one."
+        ),
+        new(
+            LoomErrorCode.TooManyOperations,
+            "too many operations",
+            "A transaction holds at most 128 operations by default.",
+            "Split the transaction, or raise --max-txn-ops (LoomOptions.MaxTransactionOperations) on every member."
+        ),
+        new(
+            LoomErrorCode.DuplicateKey,
+            "duplicate key",
+            "A transaction puts a key twice, or puts a key that it also deletes. Branches that may not run count too.",
+            "Leave one of the operations out."
+        ),
+        new(
+            LoomErrorCode.LeaderChanged,
+            "leader changed",
+            "Another member became the leader while the request was on its way. Nothing was applied.",
+            "Try again."
+        ),
+        new(
+            LoomErrorCode.BadMember,
+            "bad member",
+            "There is no such member, or it cannot become the leader.",
+            "Choose a connected voter; loom member list shows their ids."
+        ),
+        new(
+            LoomErrorCode.CannotOpen,
+            "cannot open",
+            "The store cannot be opened with this directory, address or setting.",
+            "Correct what the message names."
+        ),
+        new(
+            LoomErrorCode.Corruption,
+            "corruption",
+            "A file is damaged. Loom does not use damaged data. A member of a cluster copies the data from the others when it can.",
+            "Do what the message says. If other members are down, start them first, then this one. Delete no data directory while a quorum is missing: it may hold the only copy. If you find on their machines that most voters are lost for good, follow docs/operate/lost-majority.md. A single member needs a backup: loom backup restore FILE."
+        ),
+        new(
+            LoomErrorCode.NotLeader,
+            "not leader",
+            "Only the leader can do this.",
+            "Ask the leader; loom status shows which member it is."
+        ),
+        new(
+            LoomErrorCode.InvalidSort,
+            "invalid sort",
+            "The order or the target of the sort is unknown.",
+            "Sort by key, version, create revision, mod revision or value."
+        ),
+        new(
+            LoomErrorCode.NoSpace,
+            "no space",
+            "The data has reached its quota, the alarm NOSPACE is active, or too many members are short of disk. Puts are refused. Deletes, compactions and reads still work.",
+            "See the cause with: loom status. At the quota, delete keys, then: loom compact --all; or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync). On a full disk, free space. An alarm that a call raised stays until: loom alarm disarm."
+        ),
+        new(
+            LoomErrorCode.CorruptAlarm,
+            "corrupt cluster",
+            "The alarm CORRUPT is active: the members' data differs, and no majority agrees. Every write is refused. Reads still work.",
+            "Compare the members with: loom member hash. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm."
+        ),
+        new(
+            LoomErrorCode.TargetExists,
+            "target exists",
+            "A backup replaces no file, and a restore needs a new directory: what is there may be the only copy.",
+            "Choose another name, or move away what is there; loom backup save --force replaces a file."
+        ),
+        new(
+            LoomErrorCode.StateAwaited,
+            "no data yet",
+            "This member has no data yet. It is waiting for its cluster to form, or copying data from another member. Or an import from etcd has not finished.",
+            "Ask another member until then; loom status shows which ones respond."
+        ),
+        new(
+            LoomErrorCode.TooMuchWork,
+            "too much work",
+            "All writes wait while a transaction, or a delete that returns its previous pairs, is applied. So it may look at 1,000,000 keys and read 64 MiB of values. The keys of its largest delete do not count.",
+            "Use smaller ranges, or read first and compare revisions in the transaction."
+        ),
+        new(
+            LoomErrorCode.ResponseTooLarge,
+            "response too large",
+            "A response takes more memory than the caller allows (RangeQuery.MaxBytes, Transaction.MaxBytes). Nothing was read.",
+            "Read in pages, with a limit, or allow more."
+        ),
+        new(
+            LoomErrorCode.MembershipRefused,
+            "members not changed",
+            "The cluster refuses a change of its members, or of a setting: the message says why.",
+            "See the members with: loom member list. Try a change first with --dry-run."
+        ),
+        new(
+            LoomErrorCode.LeaseExists,
+            "lease exists",
+            "A lease with this id exists already.",
+            "Choose another id, or give none: then the cluster chooses one."
+        ),
+        new(
+            LoomErrorCode.LeaseTooLong,
+            "lease too long",
+            "A lease lives at most 9,000,000,000 seconds.",
+            "Ask for less; a key that must stay needs no lease."
+        ),
+        new(
+            LoomErrorCode.TooManyLeases,
+            "too many leases",
+            "A cluster holds at most 500,000 leases. A user gets no new one who already has as many as are still free.",
+            "Let keys share a lease, or revoke leases that are not needed."
+        ),
+        new(
+            LoomErrorCode.OlderMember,
+            "older member",
+            "A member runs an older version of Loom, which cannot read this request. The request works once all members are upgraded.",
+            "Upgrade the member that the message names, and send the request again."
+        ),
+        new(
+            LoomErrorCode.NewEpoch,
+            "new epoch",
+            "The cluster was restored from a backup. Revisions from before the restore mean nothing now.",
+            "Read the keys again, then watch from the revision after that of the response."
+        ),
+        new(
+            LoomErrorCode.WatchLost,
+            "watch lost",
+            "The data of this member differed from that of the majority, so its watches may have delivered wrong events.",
+            "Read the keys again on another member, then watch there from the revision after that of the response."
+        ),
+        .. AuthErrorTable.All,
+        new(
+            LoomErrorCode.FenceLost,
+            "fence lost",
+            "The lock or election was lost before this write: its lease ended, or its key was deleted. Another client may hold it now. Nothing was applied.",
+            "Stop that work and acquire again. If it happens often, use a longer time to live."
+        ),
+        new(
+            LoomErrorCode.ClaimLost,
+            "claim lost",
+            "The place in the queue for a lock or election was lost: its lease ended, or its key was deleted. Nothing is held.",
+            "Acquire again, with a lease that is renewed in time."
+        ),
+        new(
+            LoomErrorCode.InvalidConfiguration,
+            "invalid configuration",
+            "An application reads its configuration from a prefix. A key or value there is not UTF-8 text, or what listens for changes in the application has failed.",
+            "Put text there, or keep binary values under another prefix. Mend the listener that the message names."
+        ),
+        new(
+            LoomErrorCode.UniqueViolation,
+            "unique value taken",
+            "Another record of the map has this value of a unique index. Nothing was applied.",
+            "Choose another value, or change that record first. If that record does not have the value, call LoomIndex.RebuildAsync."
+        ),
+        new(
+            LoomErrorCode.Conflict,
+            "conflict",
+            "Other writers changed what the transaction has read, before it was applied.",
+            "Try again, or spread the writes over more keys."
+        ),
+        new(
+            LoomErrorCode.UnreadableRecord,
+            "unreadable record",
+            "A stored key or value cannot be read as the type that the caller asks for.",
+            "Read it with the type and serializer that wrote it, or replace it."
+        ),
+        new(
+            LoomErrorCode.OutdatedMap,
+            "outdated map",
+            "The map of this process lacks an index that the store has, or a record has a higher version. Nothing was applied.",
+            "Run the version of the application that has the index or the version. Remove an index that is no longer needed with LoomMap.DropIndexAsync."
+        ),
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            "index not built",
+            "An index was added to a map that has records, and it does not agree with them yet.",
+            "When all writers have the index, call LoomIndex.RebuildAsync and wait for the end."
+        ),
+        new(
+            LoomErrorCode.ImportRefused,
+            "import refused",
+            "The cluster has other data, or a later run of loom import has taken over, or the source's history is not consistent.",
+            "Import into a new cluster, from one source."
+        ),
+    ];
+
+    private static readonly Dictionary<LoomErrorCode, LoomError> ByCode = All.ToDictionary(error => error.Code);
+
+    public static LoomError? Find(LoomErrorCode code) => ByCode.GetValueOrDefault(code);
+}

@@ -1,0 +1,47 @@
+namespace Loom.Store;
+
+/// <summary>A call of the store failed. The message says: code, cause, outcome, fix, in that order.</summary>
+public class LoomException : Exception
+{
+    /// <summary>Creates it. The message gets the code as its prefix, such as <c>LOOM1007: </c>.</summary>
+    public LoomException(
+        LoomErrorCode code,
+        string message,
+        WriteOutcome outcome = WriteOutcome.NotApplied,
+        Exception? inner = null
+    )
+        : base($"{LoomError.NameOf(code)}: {message}", inner)
+    {
+        Text = message;
+        Code = code;
+        Outcome = outcome;
+    }
+
+    /// <summary>What went wrong.</summary>
+    public LoomErrorCode Code { get; }
+
+    /// <summary>For a write: NotApplied (safe to retry) or Unknown.</summary>
+    public WriteOutcome Outcome { get; }
+
+    /// <summary>
+    /// Nothing was applied, and the same call may succeed after a pause: there was no leader, no quorum, no capacity or
+    /// no response in time. False for an <see cref="OutcomeUnknownException"/>, because a repeat may write twice.
+    /// </summary>
+    public bool IsTransient => MayRetryIfIdempotent && Outcome != WriteOutcome.Unknown;
+
+    /// <summary>As <see cref="IsTransient"/>, for a write that is safe to apply twice.</summary>
+    internal bool MayRetryIfIdempotent =>
+        Code switch
+        {
+            LoomErrorCode.Stopped or LoomErrorCode.Failed => false,
+            LoomErrorCode.LeaderChanged
+            or LoomErrorCode.Overloaded
+            or LoomErrorCode.NoQuorum
+            or LoomErrorCode.DeadlineExceeded
+            or LoomErrorCode.StateAwaited => true,
+            _ => Outcome == WriteOutcome.Unknown,
+        };
+
+    /// <summary>The message without the code.</summary>
+    internal string Text { get; }
+}

@@ -1,0 +1,9 @@
+namespace Loom.Store;
+
+/// <summary>The outcome of a write is not known: it may have been applied, or may still be.</summary>
+public sealed class OutcomeUnknownException : LoomException
+{
+    /// <summary>Creates it.</summary>
+    public OutcomeUnknownException(LoomErrorCode code, string message, Exception? inner = null)
+        : base(code, message, WriteOutcome.Unknown, inner) { }
+}

@@ -1,0 +1,36 @@
+namespace Loom.Store.Model;
+
+/// <summary>Refusals → exceptions at the public edge: code, cause, outcome, fix, in that order.</summary>
+internal static class Refusals
+{
+    public static LoomException ToException(LoomErrorCode code) => new(code, Message(code));
+
+    public static LoomException ToException(RequestError problem) =>
+        problem.Message is null
+            ? ToException(problem.Code)
+            : new(problem.Code, $"{problem.Message}. Nothing was applied.");
+
+    /// <summary>With a sentence about this call before the usual text.</summary>
+    public static LoomException ToException(LoomErrorCode code, string first) => new(code, Message(code, first + " "));
+
+    public static LoomException Closed() =>
+        new(
+            LoomErrorCode.Stopped,
+            $"The store is closed. Nothing was applied. {LoomError.Find(LoomErrorCode.Stopped)!.Fix}"
+        );
+
+    private static string Message(LoomErrorCode code, string first = "") =>
+        LoomError.Find(code) is { } error
+            ? $"{first}{error.Cause} {(IsOfReads(code) ? "" : "Nothing was applied. ")}{error.Fix}"
+            : "A member of a newer version refused this. Nothing was applied. Give all members the same version.";
+
+    /// <summary>What only a call without a write ends with: it has no outcome.</summary>
+    private static bool IsOfReads(LoomErrorCode code) =>
+        code
+            is LoomErrorCode.Compacted
+                or LoomErrorCode.FutureRevision
+                or LoomErrorCode.StateAwaited
+                or LoomErrorCode.AuthenticationFailed
+                or LoomErrorCode.AuthNotEnabled
+                or LoomErrorCode.NoPasswordUser;
+}

@@ -1,0 +1,180 @@
+using Loom.Store.Transactions;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// The one loop that reads, decides and writes. It runs a function and sends what that has built, until no other writer
+/// comes between the two (X3).
+/// </summary>
+/// <param name="Store">What the function reads.</param>
+/// <param name="Send">Adds to each transaction and sends it, as a fence or a job does. Null: the store takes it.</param>
+internal readonly record struct CommitLoop(
+    ILoomStore Store,
+    Func<Transaction, CancellationToken, ValueTask<TransactionResult>>? Send
+)
+{
+    /// <summary>How long the call may wait for its turn and try again.</summary>
+    public TimeSpan Timeout { get; init; } = Attempts.DefaultTimeout;
+
+    /// <summary>The key that the function changes, if the caller knows it. The call then queues before its first run.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The caller has passed a read barrier that is new enough. A run that writes nothing then needs no check.</summary>
+    public bool IsFresh { get; init; }
+
+    /// <param name="function">Builds the transaction: an Action, or a Func that returns a Task or a ValueTask.</param>
+    /// <param name="ct">Stops the waiting, not a write that was sent.</param>
+    public async ValueTask<TransactionResult> RunAsync(Delegate function, CancellationToken ct)
+    {
+        ArgumentNullException.ThrowIfNull(function);
+        using Attempts attempts = new(Store, Timeout, ct) { IsFresh = IsFresh };
+        bool hasTurns = Key is not null;
+        if (Key is not null)
+        {
+            await attempts.QueueAsync(Key).ConfigureAwait(false);
+        }
+
+        while (true)
+        {
+            TransactionReads reads = new(Store, ct);
+            if (await TryBuildAsync(reads, function, attempts, ct).ConfigureAwait(false) is not { } commit)
+            {
+                continue;
+            }
+
+            // Reads of one revision that is newer than the call need no check. So a reader wins against any writer.
+            if (commit.IsEmpty && attempts.IsFresh && (Send is null || IsFresh) && reads.Revision != 0)
+            {
+                return new TransactionResult { Revision = new Revision(reads.Revision), Succeeded = true };
+            }
+
+            // Only a run tells which keys to queue for. After a wait, what it has read is stale.
+            if (!hasTurns)
+            {
+                hasTurns = true;
+                if (await QueueAsync(Store, commit, attempts, ct).ConfigureAwait(false))
+                {
+                    continue;
+                }
+            }
+
+            Transaction transaction = commit.ToTransaction();
+            try
+            {
+                TransactionResult result = Send is null
+                    ? await Store.TransactAsync(transaction, null, ct).ConfigureAwait(false)
+                    : await Send(transaction, ct).ConfigureAwait(false);
+                if (commit.ResultOf(result) is { } own)
+                {
+                    return own;
+                }
+            }
+            catch (LoomException refusal) when (commit.IsConflict(refusal))
+            {
+                // Nothing was applied, as after a condition that has failed.
+            }
+
+            // A read by a lease has waited only for its own keys, and the next run may read others (G7).
+            if (transaction.IsReadOnly && !attempts.IsFresh)
+            {
+                await attempts.RefreshAsync().ConfigureAwait(false);
+            }
+
+            // A write's response came when this replica had applied it, and so all that was acknowledged before.
+            attempts.IsFresh = true;
+            await attempts.LoseAsync(Key ?? commit.Subject).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Null: this run does not count, and the next one may begin.</summary>
+    private static async ValueTask<Commit?> TryBuildAsync(
+        TransactionReads reads,
+        Delegate function,
+        Attempts attempts,
+        CancellationToken ct
+    )
+    {
+        ct.ThrowIfCancellationRequested();
+        TransactionBuilder builder = new(reads);
+        try
+        {
+            await CallAsync(function, builder).ConfigureAwait(false);
+        }
+        catch (Exception exception)
+            when (exception is not OperationCanceledException
+                && reads is { HasRead: true, TriedToWrite: false }
+                && (reads.IsCompacted || !attempts.IsFresh)
+            )
+        {
+            // No condition checks a decision against writing. If its reason still holds, the next run throws again.
+            if (!reads.IsCompacted)
+            {
+                await attempts.RefreshAsync().ConfigureAwait(false);
+                return null;
+            }
+        }
+
+        if (reads.TriedToWrite)
+        {
+            throw TransactionErrors.WritesDirectly();
+        }
+
+        if (!reads.IsCompacted)
+        {
+            return new Commit(builder.Build(), reads.Set);
+        }
+
+        if (attempts.IsSpent)
+        {
+            throw TypedErrors.AlwaysCompacted();
+        }
+
+        return null;
+    }
+
+    /// <summary>A method of its own: the run stays current for the function's awaits, and ends for the caller here.</summary>
+    private static async ValueTask CallAsync(Delegate function, TransactionBuilder builder)
+    {
+        TransactionReads.Enter(builder.Reads);
+        try
+        {
+            switch (function)
+            {
+                case Action<TransactionBuilder> action:
+                    action(builder);
+                    break;
+                case Func<TransactionBuilder, Task> asTask:
+                    await asTask(builder).ConfigureAwait(false);
+                    break;
+                default:
+                    await ((Func<TransactionBuilder, ValueTask>)function)(builder).ConfigureAwait(false);
+                    break;
+            }
+
+            await builder.Reads.FinishAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            builder.Reads.End();
+        }
+    }
+
+    /// <summary>True: the caller had to wait for a key that it has read.</summary>
+    private static async ValueTask<bool> QueueAsync(
+        ILoomStore store,
+        Commit commit,
+        Attempts attempts,
+        CancellationToken ct
+    )
+    {
+        List<ReadOnlyMemory<byte>> written = commit.WrittenKeys();
+        await WriteOrder.Of(store).WaitAsync(written, ct).ConfigureAwait(false);
+        bool waited = false;
+        foreach (string key in commit.Turns(written))
+        {
+            waited |= await attempts.QueueAsync(key).ConfigureAwait(false);
+        }
+
+        return waited;
+    }
+}

@@ -1,0 +1,75 @@
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Ids that this store has reserved and not given out yet. The key holds the largest id that any store has reserved.
+/// </summary>
+/// <remarks>Each user has its own: a user must not get ids that another user's rights have reserved.</remarks>
+internal sealed class IdBlocks
+{
+    public const int DefaultSize = 100;
+
+    /// <summary>Beyond this all blocks are dropped. That leaves gaps, and never repeats an id.</summary>
+    private const int MaxKeys = 10_000;
+
+    private static readonly PerUser<IdBlocks> OfUsers = new(static () => new IdBlocks());
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<string, (long Given, long Last)> blocks = [];
+    private readonly KeyedLock reservations = new();
+
+    public static ValueTask<long> NextAsync(ILoomStore store, string key, int size, CancellationToken ct) =>
+        OfUsers.Of(store).GiveAsync(store, key, size, ct);
+
+    private async ValueTask<long> GiveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentOutOfRangeException.ThrowIfLessThan(size, 1);
+        if (Take(key) is { } ready)
+        {
+            return ready;
+        }
+
+        await reservations.EnterAsync(key, Attempts.DefaultTimeout, ct).ConfigureAwait(false);
+        try
+        {
+            return Take(key) ?? await ReserveAsync(store, key, size, ct).ConfigureAwait(false);
+        }
+        finally
+        {
+            reservations.Leave(key);
+        }
+    }
+
+    private async ValueTask<long> ReserveAsync(ILoomStore store, string key, int size, CancellationToken ct)
+    {
+        // The function of a transaction may ask for an id. A run that does not count leaves a gap, and no harm.
+        TransactionReads.Enter(null);
+        long last = await PlainRecords.AddAsync(Writer.Of(store), key, size, ct).ConfigureAwait(false);
+        long first = last - size + 1;
+        lock (gate)
+        {
+            if (blocks.Count == MaxKeys)
+            {
+                blocks.Clear();
+            }
+
+            blocks[key] = (first, last);
+        }
+
+        return first;
+    }
+
+    private long? Take(string key)
+    {
+        lock (gate)
+        {
+            if (!blocks.TryGetValue(key, out (long Given, long Last) block) || block.Given == block.Last)
+            {
+                return null;
+            }
+
+            blocks[key] = (block.Given + 1, block.Last);
+            return block.Given + 1;
+        }
+    }
+}

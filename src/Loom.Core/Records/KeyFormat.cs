@@ -1,0 +1,85 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Turns keys of one type into text whose UTF-8 bytes have the order of the keys. A tuple is its parts, joined by
+/// <see cref="Separator"/>. No part holds that character, so a short part comes before a longer one that begins with it.
+/// </summary>
+internal sealed class KeyFormat
+{
+    public const char Separator = '\0';
+
+    /// <summary>The character after <see cref="Separator"/>: a key and this end all that belongs to the key.</summary>
+    public const char AfterSeparator = '\u0001';
+
+    private readonly Type[] parts;
+    private readonly bool isTuple;
+    private readonly bool isIndexed;
+
+    /// <param name="type">The type of the keys.</param>
+    /// <param name="isIndexed">They are values of an index. Those are never read back, so they may lose a scale or a kind.</param>
+    /// <exception cref="NotSupportedException">Keys of this type have no order here.</exception>
+    public KeyFormat(Type type, bool isIndexed = false)
+    {
+        this.isIndexed = isIndexed;
+        type = Underlying(type);
+        isTuple = type.IsValueType && type.IsGenericType && typeof(ITuple).IsAssignableFrom(type);
+        parts = isTuple ? type.GetGenericArguments() : [type];
+        parts = isIndexed ? Array.ConvertAll(parts, Underlying) : parts;
+        if (!Array.TrueForAll(parts, part => KeyPart.FormOf(part, isIndexed) is not null))
+        {
+            throw new NotSupportedException(
+                isIndexed
+                    ? $"{type} cannot be indexed. Use a type that can be a key, DateTime, decimal, or a flat tuple of up to seven of them. For a list, use AddListIndex."
+                    : $"{type} cannot be a key. Use a string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them."
+            );
+        }
+    }
+
+    /// <summary>The forms of the parts, as the definition of an index stores them.</summary>
+    public string Forms => string.Join(", ", parts.Select(part => KeyPart.FormOf(part, isIndexed)));
+
+    public bool BeginsWithText => parts[0] == typeof(string);
+
+    public string Write(object? key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        if (!isTuple)
+        {
+            return KeyPart.Write(parts[0], key);
+        }
+
+        ITuple tuple = (ITuple)key;
+        return string.Join(Separator, parts.Select((part, i) => WritePart(part, tuple[i])));
+    }
+
+    /// <summary>The text of the first parts of a tuple.</summary>
+    public string WriteFirst(object?[] first)
+    {
+        ArgumentNullException.ThrowIfNull(first);
+        return first.Length > 0 && first.Length <= parts.Length
+            ? string.Join(Separator, first.Select((part, i) => WritePart(parts[i], part)))
+            : throw new ArgumentException($"Give from 1 to {parts.Length} parts of the key.", nameof(first));
+    }
+
+    /// <exception cref="FormatException">The text is no key of this type.</exception>
+    /// <exception cref="OverflowException">A number is too large for this type.</exception>
+    public TKey Read<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey>(string text)
+    {
+        string[] texts = text.Split(Separator);
+        if (texts.Length != parts.Length)
+        {
+            throw new FormatException($"The key has {texts.Length} parts instead of {parts.Length}.");
+        }
+
+        object[] values = [.. parts.Select((part, i) => KeyPart.Read(part, texts[i]))];
+        return (TKey)(isTuple ? Activator.CreateInstance(typeof(TKey), values)! : values[0]);
+    }
+
+    private static Type Underlying(Type type) => Nullable.GetUnderlyingType(type) ?? type;
+
+    private string WritePart(Type type, object? part) =>
+        part is null && isIndexed ? KeyPart.Null : KeyPart.Write(type, part);
+}

@@ -1,0 +1,23 @@
+using System.Text;
+
+namespace Loom.Store.Records;
+
+/// <summary>Keys as text and as bytes.</summary>
+internal static class KeyText
+{
+    public static UTF8Encoding Strict => Model.Bytes.Strict;
+
+    public static byte[] Bytes(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return Strict.GetBytes(key);
+    }
+
+    public static string Of(ReadOnlyMemory<byte> key) => Encoding.UTF8.GetString(key.Span);
+
+    public static KeyRange Prefix(string prefix) => KeyRange.Prefix(Bytes(prefix));
+
+    /// <summary>A key in a message.</summary>
+    public static string Show(string key) =>
+        $"'{(key.Length > 200 ? key[..200] + "…" : key).Replace(KeyFormat.Separator, ',')}'";
+}

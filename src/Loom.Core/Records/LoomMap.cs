@@ -1,0 +1,149 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Loom.Store.Records;
+
+namespace Loom.Store;
+
+/// <summary>
+/// Typed records in the order of their keys, with indexes. All that a map stores lies under its name and a slash. Making
+/// a map costs no call to the cluster, and it needs no disposing. Safe from any thread.
+/// </summary>
+/// <remarks>
+/// Writes are as durable and visible as those of <see cref="ILoomStore"/>, and have its errors. Each is one transaction
+/// with all its index entries. Every process must give a map the same serializer. A write fails with OutdatedMap if
+/// this object lacks a stored index. So does a read or write of a record of a higher version.
+/// </remarks>
+/// <typeparam name="TKey">
+/// A string, an integer, an enum, bool, Guid, DateOnly, DateTimeOffset, or a flat tuple of up to seven of them. A
+/// DateTimeOffset is kept as UTC.
+/// </typeparam>
+/// <typeparam name="TValue">What the serializer can write and read. A value is never null.</typeparam>
+public sealed partial class LoomMap<
+    [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TKey,
+    TValue
+> : LoomOrder<TKey, TKey, TValue>
+    where TKey : notnull
+{
+    private readonly Writer writer;
+    private readonly MapWriter<TKey, TValue> writes;
+
+    /// <summary>A map whose values are JSON (<see cref="ILoomStore.JsonOptions"/>).</summary>
+    /// <inheritdoc cref="LoomMap{TKey, TValue}(ILoomStore, string, ILoomSerializer{TValue}, LoomMapOptions)"/>
+    public LoomMap(ILoomStore store, string name, LoomMapOptions? options = null)
+        : this(store!, name, StoreJson.Of<TValue>(store?.JsonOptions), options) { }
+
+    /// <summary>A map with a serializer of your choice, such as <see cref="LoomSerializer.MessagePack{T}"/>.</summary>
+    /// <exception cref="ArgumentException">A part of the name between slashes is empty, r or i.</exception>
+    /// <exception cref="NotSupportedException"><typeparamref name="TKey"/> cannot be a key.</exception>
+    public LoomMap(ILoomStore store, string name, ILoomSerializer<TValue> serializer, LoomMapOptions? options = null)
+        : this(Writer.Of(store), Describe(name, serializer, options ?? new LoomMapOptions())) { }
+
+    private LoomMap(Writer writer, MapLayout<TKey, TValue> layout)
+        : base(new Selection<TKey, TValue>(new Reader(writer.Store), layout, null), layout.Keys)
+    {
+        this.writer = writer;
+        writes = new MapWriter<TKey, TValue>(layout, writer);
+    }
+
+    /// <summary>The name of the map.</summary>
+    public string Name => Layout.Name;
+
+    internal MapLayout<TKey, TValue> Layout => Source.Map;
+
+    internal ILoomStore Store => writer.Store;
+
+    /// <summary>
+    /// The same map with the same indexes, whose writes stand under a fence. They throw
+    /// <see cref="FenceLostException"/> and change nothing once the lock is lost.
+    /// </summary>
+    /// <param name="fence">For example <see cref="LockHandle.Store"/>.</param>
+    public LoomMap<TKey, TValue> Under(FencedStore fence) => new(Writer.Of(fence), Layout);
+
+    /// <summary>Reads this replica, now. Returns the default of the type if the key is missing.</summary>
+    /// <remarks>A client has no replica, so there it throws <see cref="InvalidOperationException"/>. Use <c>GetAsync</c>.</remarks>
+    /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
+    public TValue? Get(TKey key)
+    {
+        string id = Layout.IdOf(key);
+        return Source.Reader.GetNow(Layout.KeyOf(id)) is { } pair ? Layout.ReadValue(id, pair) : default;
+    }
+
+    /// <summary>Reads this replica, now, with the revision of the record. Returns null if the key is missing.</summary>
+    /// <inheritdoc cref="Get"/>
+    public LoomRecord<TKey, TValue>? GetRecord(TKey key)
+    {
+        string id = Layout.IdOf(key);
+        return RecordOf(key, id, Source.Reader.GetNow(Layout.KeyOf(id)));
+    }
+
+    /// <summary>Reads a value, linearizable. Returns the default of the type if the key is missing.</summary>
+    /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
+    public ValueTask<TValue?> GetAsync(TKey key, CancellationToken cancellationToken = default) =>
+        GetAsync(key, ReadConsistency.Linearizable, cancellationToken);
+
+    /// <summary>Reads a record with its revision, linearizable. Returns null if the key is missing.</summary>
+    /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
+    public async ValueTask<LoomRecord<TKey, TValue>?> GetRecordAsync(
+        TKey key,
+        CancellationToken cancellationToken = default
+    )
+    {
+        string id = Layout.IdOf(key);
+        return RecordOf(
+            key,
+            id,
+            await Source
+                .Reader.GetAsync(Layout.KeyOf(id), ReadConsistency.Linearizable, cancellationToken)
+                .ConfigureAwait(false)
+        );
+    }
+
+    /// <summary>Reads with the given consistency. Returns the default of the type if the key is missing.</summary>
+    /// <exception cref="LoomException">UnreadableRecord: the value is not of this type.</exception>
+    public async ValueTask<TValue?> GetAsync(
+        TKey key,
+        ReadConsistency consistency,
+        CancellationToken cancellationToken = default
+    )
+    {
+        string id = Layout.IdOf(key);
+        KeyValue? pair = await Source
+            .Reader.GetAsync(Layout.KeyOf(id), consistency, cancellationToken)
+            .ConfigureAwait(false);
+        return pair is null ? default : Layout.ReadValue(id, pair);
+    }
+
+    /// <summary>Every change of the records, from this call on.</summary>
+    [OverloadResolutionPriority(-1)]
+    public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(CancellationToken cancellationToken) =>
+        WatchAsync(from: default, cancellationToken);
+
+    /// <summary>
+    /// Every change of the records, in order, with the promises and errors of
+    /// <see cref="ILoomStore.WatchAsync(WatchQuery, CancellationToken)"/>. A value of another type ends the watch with
+    /// UnreadableRecord.
+    /// </summary>
+    /// <param name="from">The first revision; 0, the default: the changes after this call.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    public IAsyncEnumerable<LoomChange<TKey, TValue>> WatchAsync(
+        Revision from = default,
+        CancellationToken cancellationToken = default
+    ) =>
+        new TypedWatch<TKey, TValue>(
+            pair => Layout.ReadKey(Layout.IdOf(pair)),
+            pair => Layout.ReadValue(Layout.IdOf(pair), pair)
+        ).Open(Store, KeyText.Prefix(Layout.RecordPrefix), from, cancellationToken);
+
+    private static MapLayout<TKey, TValue> Describe(
+        string name,
+        ILoomSerializer<TValue> serializer,
+        LoomMapOptions options
+    )
+    {
+        KeyFormat keys = new(typeof(TKey));
+        return new MapLayout<TKey, TValue>(name, keys, keys.Read<TKey>, serializer, options);
+    }
+
+    private LoomRecord<TKey, TValue>? RecordOf(TKey key, string id, KeyValue? pair) =>
+        pair is null ? null : new(key, Layout.ReadValue(id, pair), pair.ModRevision);
+}

@@ -1,0 +1,19 @@
+using Loom.Store.Records;
+
+namespace Loom.Store;
+
+/// <summary>Settings of a <see cref="LoomMap{TKey, TValue}"/>. The map copies them. Processes may differ in them.</summary>
+public sealed class LoomMapOptions
+{
+    /// <summary>
+    /// How long a write may wait behind other callers and try again after conflicts. Default 30 s; more than 0, at most
+    /// a day. It never ends an attempt that is under way.
+    /// </summary>
+    public TimeSpan Timeout { get; set; } = Attempts.DefaultTimeout;
+
+    internal void Check()
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(Timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(Timeout, TimeSpan.FromDays(1));
+    }
+}

@@ -1,0 +1,69 @@
+using Loom.Store.Records;
+
+namespace Loom.Store;
+
+/// <summary>
+/// The records of a map in one order: by their keys (<see cref="LoomMap{TKey, TValue}"/>), or by an index
+/// (<see cref="LoomIndex{TBy, TKey, TValue}"/>). Its methods choose a range, and read nothing yet.
+/// </summary>
+/// <typeparam name="TBy">What the records are ordered by. Strings are in the order of their UTF-8 bytes.</typeparam>
+/// <typeparam name="TKey">The key of the map.</typeparam>
+/// <typeparam name="TValue">The value of the map.</typeparam>
+public abstract class LoomOrder<TBy, TKey, TValue>
+{
+    private readonly KeyFormat format;
+
+    private protected LoomOrder(Selection<TKey, TValue> source, KeyFormat format)
+    {
+        Source = source;
+        this.format = format;
+    }
+
+    private protected Selection<TKey, TValue> Source { get; }
+
+    private KeyRange Whole => KeyText.Prefix(Source.Prefix);
+
+    /// <summary>All records.</summary>
+    public LoomQuery<TKey, TValue> All() => Query(Whole);
+
+    /// <summary>The records with this key or indexed value.</summary>
+    public LoomQuery<TKey, TValue> EqualTo(TBy value) => Exactly(format.Write(value));
+
+    /// <summary>The records from <paramref name="first"/> on, itself included.</summary>
+    public LoomQuery<TKey, TValue> From(TBy first) => Query(Whole with { Start = Place(first) });
+
+    /// <summary>The records before <paramref name="end"/>, itself not included.</summary>
+    public LoomQuery<TKey, TValue> Before(TBy end) => Query(Whole with { End = Place(end) });
+
+    /// <summary>The records from <paramref name="first"/> on, and before <paramref name="end"/>.</summary>
+    public LoomQuery<TKey, TValue> Between(TBy first, TBy end) => Query(new KeyRange(Place(first), Place(end)));
+
+    /// <summary>The records whose tuple begins with these whole parts: <c>WithFirst("ann")</c> for ("ann", 7).</summary>
+    /// <exception cref="ArgumentException">A part has another type than the tuple has there.</exception>
+    public LoomQuery<TKey, TValue> WithFirst(params object?[] parts) => Exactly(format.WriteFirst(parts));
+
+    /// <summary>The records whose string begins with a text. Of a tuple, the first part counts.</summary>
+    /// <exception cref="InvalidOperationException">The order does not begin with a string.</exception>
+    public LoomQuery<TKey, TValue> WithPrefix(string text) =>
+        format.BeginsWithText
+            ? Query(
+                KeyText.Prefix(
+                    Source.Prefix + format.WriteFirst([text ?? throw new ArgumentNullException(nameof(text))])
+                )
+            )
+            : throw new InvalidOperationException(
+                $"{typeof(TBy).Name} does not begin with a string, so it has no prefix. Use Between or WithFirst."
+            );
+
+    private byte[] Place(TBy value) => KeyText.Bytes(Source.Prefix + format.Write(value));
+
+    private LoomQuery<TKey, TValue> Exactly(string text) =>
+        Query(
+            new KeyRange(
+                KeyText.Bytes(Source.Prefix + text),
+                KeyText.Bytes(Source.Prefix + text + KeyFormat.AfterSeparator)
+            )
+        );
+
+    private LoomQuery<TKey, TValue> Query(KeyRange range) => new(Source with { Range = range });
+}

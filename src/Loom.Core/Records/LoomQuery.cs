@@ -1,0 +1,184 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using Loom.Store.Records;
+
+namespace Loom.Store;
+
+/// <summary>
+/// A range of the records of a map, in the order of its keys or of an index. A query never changes, and is safe from
+/// any thread. Each call reads one revision of this replica, and is linearizable unless <see cref="With"/> says less.
+/// </summary>
+/// <remarks>
+/// Errors: <see cref="LoomErrorCode.Compacted"/> if the revision is compacted before the call or the last page ends:
+/// begin again. <see cref="LoomErrorCode.UnreadableRecord"/> names a record of another type, and
+/// <see cref="LoomErrorCode.OutdatedMap"/> one of a higher version. <see cref="LoomErrorCode.IndexNotBuilt"/>: the index
+/// needs <see cref="LoomIndex{TBy, TKey, TValue}.RebuildAsync"/>.
+/// </remarks>
+public sealed class LoomQuery<TKey, TValue>
+{
+    private const int MaxPageRecords = 10_000;
+    private const int MaxPageBytes = 32 << 20;
+    private const int FirstStep = 256;
+
+    private readonly Selection<TKey, TValue> selection;
+
+    internal LoomQuery(Selection<TKey, TValue> selection) => this.selection = selection;
+
+    /// <summary>The same records, last first. Each step looks at all keys that are left, so keep the range small.</summary>
+    public LoomQuery<TKey, TValue> Descending() => new(selection with { IsDescending = true });
+
+    /// <summary>The same query with another freshness.</summary>
+    public LoomQuery<TKey, TValue> With(ReadConsistency consistency) =>
+        new(selection with { Consistency = consistency });
+
+    /// <summary>
+    /// The same query at a revision, so that several calls see the same state. A call waits until this replica has the
+    /// revision. <see cref="ILoomStore.ReadBarrierAsync"/> gives the newest one.
+    /// </summary>
+    public LoomQuery<TKey, TValue> At(Revision revision)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(revision.Number, 1, nameof(revision));
+        return new(selection with { At = revision });
+    }
+
+    /// <summary>All records, one by one. The call holds about 8 MiB of them at a time, or 100 records of an index.</summary>
+    public IAsyncEnumerable<LoomRecord<TKey, TValue>> ReadAsync(CancellationToken cancellationToken = default) =>
+        ReadAsync(FirstStep, cancellationToken);
+
+    /// <summary>The first record, or null if there is none.</summary>
+    public async ValueTask<LoomRecord<TKey, TValue>?> FirstAsync(CancellationToken cancellationToken = default)
+    {
+        await foreach (LoomRecord<TKey, TValue> record in ReadAsync(1, cancellationToken).ConfigureAwait(false))
+        {
+            return record;
+        }
+
+        return null;
+    }
+
+    /// <summary>One page. All pages that follow from its cursor show the same revision.</summary>
+    /// <param name="limit">Most records, from 1 to 10,000. A page also ends when its values have reached 32 MiB.</param>
+    /// <param name="cursor"><see cref="LoomPage{TKey, TValue}.Next"/> of the page before; null: the first page.</param>
+    /// <param name="cancellationToken">Stops the call.</param>
+    /// <exception cref="ArgumentException">The cursor is damaged, or lies outside this query.</exception>
+    public async ValueTask<LoomPage<TKey, TValue>> PageAsync(
+        int limit,
+        string? cursor = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(limit, MaxPageRecords);
+        Selection<TKey, TValue> rest = selection;
+        if (cursor is not null)
+        {
+            PageCursor before = PageCursor.Parse(cursor, rest.Range);
+            rest = rest with { At = before.Revision, Range = Scan.Behind(rest.Range, before.Key, rest.IsDescending) };
+        }
+
+        RangeResult first = await rest.BeginAsync(rest.Query(limit + 1), cancellationToken).ConfigureAwait(false);
+        Revision at = first.Revision;
+        List<LoomRecord<TKey, TValue>> records = [];
+        ReadOnlyMemory<byte> last = default;
+        long held = 0;
+        await foreach (KeyValue[] pairs in rest.GroupsAsync(first, limit, cancellationToken).ConfigureAwait(false))
+        {
+            KeyValue?[]? stored = null;
+            for (int i = 0; i < pairs.Length; i++)
+            {
+                if (records.Count == limit || held >= MaxPageBytes)
+                {
+                    return new(records, at, new PageCursor(at, last).Write());
+                }
+
+                // Not earlier: the pair behind a full page only shows that there is a next one.
+                stored ??= await rest.RecordsAsync(pairs, at, cancellationToken).ConfigureAwait(false);
+                if (rest.Read(pairs[i], stored[i]) is { } record)
+                {
+                    records.Add(record);
+                    held += stored[i]!.Value.Length;
+                }
+
+                last = pairs[i].Key;
+            }
+        }
+
+        return new(records, at, null);
+    }
+
+    /// <summary>The number of records. It reads no value. On an index it counts the entries.</summary>
+    public async ValueTask<long> CountAsync(CancellationToken cancellationToken = default) =>
+        (
+            await selection
+                .BeginAsync(selection.Query(0) with { CountOnly = true }, cancellationToken)
+                .ConfigureAwait(false)
+        ).Count;
+
+    /// <summary>The sum over all records; zero if there are none. It reads every value.</summary>
+    /// <exception cref="OverflowException">The sum does not fit into <typeparamref name="TNumber"/>.</exception>
+    public ValueTask<TNumber> SumAsync<TNumber>(
+        Func<TValue, TNumber> select,
+        CancellationToken cancellationToken = default
+    )
+        where TNumber : INumberBase<TNumber>
+    {
+        ArgumentNullException.ThrowIfNull(select);
+        return FoldAsync(TNumber.Zero, (sum, value) => checked(sum + select(value)), cancellationToken);
+    }
+
+    /// <summary>The largest result over all records; null if there are none. It reads every value.</summary>
+    public ValueTask<TResult?> MaxAsync<TResult>(
+        Func<TValue, TResult> select,
+        CancellationToken cancellationToken = default
+    )
+        where TResult : struct, IComparable<TResult> => BestAsync(select, 1, cancellationToken);
+
+    /// <summary>The smallest result over all records; null if there are none. It reads every value.</summary>
+    public ValueTask<TResult?> MinAsync<TResult>(
+        Func<TValue, TResult> select,
+        CancellationToken cancellationToken = default
+    )
+        where TResult : struct, IComparable<TResult> => BestAsync(select, -1, cancellationToken);
+
+    internal LoomQuery<TKey, TValue> Through(Reader reader) => new(selection with { Reader = reader });
+
+    private ValueTask<TResult?> BestAsync<TResult>(Func<TValue, TResult> select, int sign, CancellationToken ct)
+        where TResult : struct, IComparable<TResult>
+    {
+        ArgumentNullException.ThrowIfNull(select);
+        return FoldAsync<TResult?>(null, (best, value) => Better(best, select(value)), ct);
+
+        TResult Better(TResult? best, TResult next) =>
+            best is { } known && Math.Sign(next.CompareTo(known)) != sign ? known : next;
+    }
+
+    private async ValueTask<T> FoldAsync<T>(T result, Func<T, TValue, T> add, CancellationToken ct)
+    {
+        await foreach (LoomRecord<TKey, TValue> record in ReadAsync(ct).ConfigureAwait(false))
+        {
+            result = add(result, record.Value);
+        }
+
+        return result;
+    }
+
+    private async IAsyncEnumerable<LoomRecord<TKey, TValue>> ReadAsync(
+        int expected,
+        [EnumeratorCancellation] CancellationToken ct
+    )
+    {
+        RangeResult first = await selection.BeginAsync(selection.Query(expected), ct).ConfigureAwait(false);
+        await foreach (KeyValue[] pairs in selection.GroupsAsync(first, expected, ct).ConfigureAwait(false))
+        {
+            KeyValue?[] stored = await selection.RecordsAsync(pairs, first.Revision, ct).ConfigureAwait(false);
+            for (int i = 0; i < pairs.Length; i++)
+            {
+                ct.ThrowIfCancellationRequested();
+                if (selection.Read(pairs[i], stored[i]) is { } record)
+                {
+                    yield return record;
+                }
+            }
+        }
+    }
+}

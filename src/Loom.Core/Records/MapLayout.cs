@@ -1,0 +1,185 @@
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Where a map keeps what, and how it reads it. An <em>id</em> is a key of the map as text (<see cref="KeyFormat"/>).
+/// <c>NAME/r/id</c> is a record, and <c>NAME/i/INDEX/…</c> an entry of an index.
+/// No other map has a key directly under <c>NAME/</c>, so the definition lies there.
+/// </summary>
+internal sealed class MapLayout<TKey, TValue>
+{
+    /// <summary>The operations on so many indexes fit into one transaction.</summary>
+    private const int MaxIndexes = 16;
+
+    private readonly Lock gate = new();
+    private readonly List<IndexLayout<TValue>> indexes = [];
+    private readonly Func<string, TKey> readKey;
+    private readonly ILoomSerializer<TValue> serializer;
+    private Func<int, ReadOnlyMemory<byte>, TValue>? upgrade;
+    private volatile bool isWritten;
+
+    public MapLayout(
+        string name,
+        KeyFormat keys,
+        Func<string, TKey> readKey,
+        ILoomSerializer<TValue> serializer,
+        LoomMapOptions options
+    )
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(serializer);
+        options.Check();
+
+        // Otherwise the map 'a/r' would lie among the records of the map 'a'.
+        if (name.Split('/').Any(part => part is "" or "r" or "i"))
+        {
+            throw new ArgumentException(
+                $"'{name}' cannot be the name of a map. No part between slashes may be empty, 'r' or 'i'. Use a name such as 'shop/orders'.",
+                nameof(name)
+            );
+        }
+
+        (Name, Keys, this.serializer, RecordPrefix) = (name, keys, serializer, name + "/r/");
+        (DefinitionKey, CheckedKey) = (KeyText.Bytes(name + "/.definition"), KeyText.Bytes(name + "/.checked"));
+        Timeout = options.Timeout;
+        this.readKey = readKey;
+    }
+
+    public string Name { get; }
+
+    public string RecordPrefix { get; }
+
+    public KeyFormat Keys { get; }
+
+    public byte[] DefinitionKey { get; }
+
+    /// <summary>This key exists while the definition has an index or a version, so that no write may be blind.</summary>
+    public byte[] CheckedKey { get; }
+
+    public int Version { get; private set; } = 1;
+
+    /// <summary>This process has no reason to read before it writes. From now on it cannot get one.</summary>
+    public bool IsPlain => IndexesForWrite().Count == 0 && Version == 1;
+
+    /// <summary>A blind write has failed, so the next ones read first. It only saves attempts.</summary>
+    public bool WasChecked { get; set; }
+
+    public TimeSpan Timeout { get; }
+
+    /// <summary>The indexes that a write must keep. From now on none can be added.</summary>
+    public IReadOnlyList<IndexLayout<TValue>> IndexesForWrite()
+    {
+        if (!isWritten)
+        {
+            lock (gate)
+            {
+                isWritten = true;
+            }
+        }
+
+        return indexes;
+    }
+
+    public IndexLayout<TValue> AddIndex(
+        string name,
+        bool isUnique,
+        string type,
+        Func<TValue, IEnumerable<string>> select
+    )
+    {
+        string prefix = PrefixOfIndex(name);
+        lock (gate)
+        {
+            if (indexes.Exists(index => index.Name == name))
+            {
+                throw new ArgumentException($"The map '{Name}' has an index '{name}'. Use a new name.", nameof(name));
+            }
+
+            if (isWritten || indexes.Count == MaxIndexes)
+            {
+                throw new InvalidOperationException(
+                    $"The index '{name}' cannot be added to the map '{Name}'. Add all indexes before the first write, and {MaxIndexes} at most."
+                );
+            }
+
+            indexes.Add(new IndexLayout<TValue>(name, prefix, isUnique, isUnique ? "unique " + type : type, select));
+            return indexes[^1];
+        }
+    }
+
+    public void SetVersion(int version, Func<int, ReadOnlyMemory<byte>, TValue> upgrade)
+    {
+        lock (gate)
+        {
+            if (isWritten || Version != 1)
+            {
+                throw new InvalidOperationException(
+                    $"The version of the map '{Name}' cannot be set. Set it once, before the first write."
+                );
+            }
+
+            (Version, this.upgrade) = (version, upgrade);
+        }
+    }
+
+    public string PrefixOfIndex(string name)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        return name.Contains('/', StringComparison.Ordinal)
+            ? throw new ArgumentException(
+                $"'{name}' cannot be the name of an index of the map '{Name}'. Use a name without a slash.",
+                nameof(name)
+            )
+            : $"{Name}/i/{name}/";
+    }
+
+    /// <summary>Takes all that a write needs from a value, so that the caller may change the object afterwards.</summary>
+    public NewRecord Prepare(string id, TValue value) =>
+        new(
+            RecordVersion.Add(Version, serializer.Write(value)),
+            [.. IndexesForWrite().Select(index => index.EntriesOf(id, value))]
+        );
+
+    /// <summary>The write of the record alone. Null deletes it.</summary>
+    public Operation WriteOf(string id, NewRecord? next, long lease) =>
+        next is null
+            ? new DeleteOperation(KeyRange.Single(KeyOf(id)))
+            : new PutOperation(KeyOf(id), next.Bytes) { Lease = lease };
+
+    public string IdOf(TKey key) => Keys.Write(key);
+
+    public string IdOf(KeyValue record) => KeyText.Of(record.Key)[RecordPrefix.Length..];
+
+    public byte[] KeyOf(string id) => KeyText.Bytes(RecordPrefix + id);
+
+    public TKey ReadKey(string id)
+    {
+        try
+        {
+            return readKey(id);
+        }
+        catch (Exception exception) when (exception is FormatException or OverflowException)
+        {
+            throw TypedErrors.Unreadable(RecordPrefix + id, typeof(TKey), exception);
+        }
+    }
+
+    public TValue ReadValue(string id, KeyValue record)
+    {
+        (int version, ReadOnlyMemory<byte> bytes) = RecordVersion.Split(record.Value);
+        return version == Version ? serializer.Read(RecordPrefix + id, bytes)
+            : version < Version ? Upgrade(RecordPrefix + id, version, bytes)
+            : throw TypedErrors.NewerRecord(RecordPrefix + id, version, Version);
+    }
+
+    private TValue Upgrade(string key, int version, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            return upgrade!(version, bytes) ?? throw new FormatException("The upgrade function returned null.");
+        }
+        catch (Exception exception) when (exception is not OutOfMemoryException)
+        {
+            throw TypedErrors.Unreadable(key, typeof(TValue), exception);
+        }
+    }
+}

@@ -1,0 +1,210 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.Serialization;
+using MessagePack;
+using MessagePack.Formatters;
+using MessagePack.Resolvers;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// MessagePack's formats without attributes, changed where they lose data in silence. They read all that the unchanged
+/// ones have written.
+/// </summary>
+[RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+internal sealed class MessagePackFormats : IFormatterResolver
+{
+    // Any client of the cluster may have written the bytes.
+    public static MessagePackSerializerOptions Options =>
+        field ??= MessagePackSerializerOptions
+            .Standard.WithResolver(new MessagePackFormats())
+            .WithSecurity(MessagePackSecurity.UntrustedData);
+
+    public IMessagePackFormatter<T>? GetFormatter<T>() => Known<T>.Formatter ??= Make<T>();
+
+    private static IMessagePackFormatter<T>? Make<T>()
+    {
+        // MessagePack emits the formatters of objects and unions. The others are written by hand, and trusted.
+        IMessagePackFormatter<T>? standard = ContractlessStandardResolver.Instance.GetFormatter<T>();
+        return standard is null ? null
+            : typeof(T).IsEnum && !typeof(T).IsDefined(typeof(MessagePackFormatterAttribute), inherit: false)
+                ? new EnumNames<T>(standard)
+            : standard.GetType().Assembly.IsDynamic && !typeof(T).IsAbstract ? new Members<T>(standard)
+            : standard;
+    }
+
+    private static class Known<T>
+    {
+        public static IMessagePackFormatter<T>? Formatter { get; set; }
+    }
+
+    private sealed class EnumNames<T>(IMessagePackFormatter<T> numbers) : IMessagePackFormatter<T>
+    {
+        public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
+            writer.Write(value!.ToString());
+
+        public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
+            reader.NextMessagePackType == MessagePackType.String
+                ? (T)Enum.Parse(typeof(T), reader.ReadString()!)
+                : numbers.Deserialize(ref reader, options);
+    }
+
+    [RequiresUnreferencedCode(LoomSerializer.Reflects), RequiresDynamicCode(LoomSerializer.Reflects)]
+    private sealed class Members<T> : IMessagePackFormatter<T>
+    {
+        private readonly IMessagePackFormatter<T> standard;
+        private readonly MemberInfo[] members;
+        private readonly ParameterInfo[] parameters;
+
+        /// <summary>MessagePack gives a missing parameter the default of its type, and not its own. By name or number.</summary>
+        private readonly (object Key, ParameterInfo Parameter)[] defaults;
+
+        private bool isChecked;
+
+        public Members(IMessagePackFormatter<T> standard)
+        {
+            this.standard = standard;
+            members =
+            [
+                .. typeof(T).GetProperties().Where(IsGetter),
+                .. typeof(T).GetFields().Where(one => !one.IsStatic),
+            ];
+            parameters = ChooseConstructor()?.GetParameters() ?? [];
+            defaults =
+            [
+                .. parameters
+                    .Where(parameter => parameter is { HasDefaultValue: true, DefaultValue: not null })
+                    .Select(parameter => (KeyOf(MemberOf(parameter)!), parameter)),
+            ];
+        }
+
+        public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options)
+        {
+            if (!isChecked)
+            {
+                ILookup<bool, string> byLoss = members.ToLookup(IsOnlyWritten, member => member.Name);
+                LostMembers.Require(
+                    typeof(T),
+                    [.. byLoss[true]],
+                    byLoss[false],
+                    "Give it a public setter or a constructor parameter. If it is computed, mark it with [IgnoreDataMember]."
+                );
+                isChecked = true;
+            }
+
+            if (!typeof(T).IsSealed && value?.GetType() is { } actual && actual != typeof(T))
+            {
+                throw LostMembers.Derived(typeof(T), actual, "Use an abstract base type with MessagePack's [Union].");
+            }
+
+            standard.Serialize(ref writer, value, options);
+        }
+
+        public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options)
+        {
+            if (defaults.Length == 0 || reader.IsNil || Complete(reader.CreatePeekReader(), options) is not { } whole)
+            {
+                return standard.Deserialize(ref reader, options);
+            }
+
+            reader.Skip();
+            MessagePackReader completed = new(whole.WrittenMemory) { Depth = reader.Depth };
+            return standard.Deserialize(ref completed, options);
+        }
+
+        private static bool IsGetter(PropertyInfo property) =>
+            property.GetMethod is { IsPublic: true, IsStatic: false } && property.GetIndexParameters().Length == 0;
+
+        private static object KeyOf(MemberInfo member) =>
+            member.GetCustomAttribute<KeyAttribute>() is { } key ? key.StringKey ?? (object)key.IntKey!
+            : member.GetCustomAttribute<DataMemberAttribute>() is { } data
+                ? data.Order >= 0 ? data.Order
+                    : data.Name ?? member.Name
+            : member.Name;
+
+        private MemberInfo? MemberOf(ParameterInfo parameter) =>
+            Array.Find(members, member => member.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
+            ?? Array.Find(members, member => KeyOf(member).Equals(parameter.Position));
+
+        /// <summary>As MessagePack does: the marked one, or the longest whose parameters are all members.</summary>
+        private ConstructorInfo? ChooseConstructor() =>
+            typeof(T)
+                .GetConstructors()
+                .Where(one => one.GetParameters().All(parameter => MemberOf(parameter) is not null))
+                .MaxBy(one => (one.IsDefined(typeof(SerializationConstructorAttribute)), one.GetParameters().Length));
+
+        private bool IsOnlyWritten(MemberInfo member) =>
+            member is not (PropertyInfo { SetMethod.IsPublic: true } or FieldInfo { IsInitOnly: false })
+            && !member.IsDefined(typeof(IgnoreMemberAttribute))
+            && !member.IsDefined(typeof(IgnoreDataMemberAttribute))
+            && !parameters.Any(parameter => MemberOf(parameter) == member);
+
+        /// <summary>The stored object with the defaults of the parameters that it lacks. Null: it lacks none.</summary>
+        private ArrayBufferWriter<byte>? Complete(MessagePackReader stored, MessagePackSerializerOptions options)
+        {
+            bool isMap = stored.NextMessagePackType == MessagePackType.Map;
+            int count = isMap ? stored.ReadMapHeader() : stored.ReadArrayHeader();
+            SequencePosition start = stored.Position;
+            List<(object Key, ParameterInfo Parameter)> missing =
+            [
+                .. defaults.Where(one => isMap ? one.Key is string : one.Key is int number && number >= count),
+            ];
+            for (int i = 0; i < count; i++)
+            {
+                if (isMap && stored.ReadString() is { } name)
+                {
+                    missing.RemoveAll(one => name.Equals(one.Key));
+                }
+
+                stored.Skip();
+            }
+
+            return missing.Count == 0
+                ? null
+                : Append(stored.Sequence.Slice(start, stored.Position), count, missing, options);
+        }
+
+        private static ArrayBufferWriter<byte> Append(
+            ReadOnlySequence<byte> stored,
+            int count,
+            List<(object Key, ParameterInfo Parameter)> missing,
+            MessagePackSerializerOptions options
+        )
+        {
+            ArrayBufferWriter<byte> whole = new();
+            MessagePackWriter writer = new(whole);
+            if (missing[0].Key is string)
+            {
+                writer.WriteMapHeader(count + missing.Count);
+            }
+            else
+            {
+                missing.Sort((x, y) => ((int)x.Key).CompareTo((int)y.Key));
+                writer.WriteArrayHeader((int)missing[^1].Key + 1);
+            }
+
+            writer.WriteRaw(stored);
+            foreach ((object key, ParameterInfo parameter) in missing)
+            {
+                if (key is string name)
+                {
+                    writer.Write(name);
+                }
+
+                // A number that no parameter has was left out of the type.
+                while (key is int number && count++ < number)
+                {
+                    writer.WriteNil();
+                }
+
+                Type type = Nullable.GetUnderlyingType(parameter.ParameterType) ?? parameter.ParameterType;
+                object value = type.IsEnum ? Enum.ToObject(type, parameter.DefaultValue!) : parameter.DefaultValue!;
+                MessagePackSerializer.Serialize(type, ref writer, value, options);
+            }
+
+            writer.Flush();
+            return whole;
+        }
+    }
+}

@@ -1,0 +1,155 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using static Loom.Store.Conditions;
+
+namespace Loom.Store.Records;
+
+/// <summary>Records outside of a map: one key, and the serializer's bytes as its value.</summary>
+internal static class PlainRecords
+{
+    private const int KeyBufferBytes = 512;
+    private const int KeptValueBytes = 64 << 10;
+
+    [ThreadStatic]
+    private static Buffers? spare;
+
+    /// <summary>Reads without a copy of key or value on the heap.</summary>
+    public static T? Get<T>(ILoomLocalStore store, string key, ILoomSerializer<T> serializer, out Revision revision)
+    {
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentNullException.ThrowIfNull(key);
+        if (TransactionReads.OfDecorator(store) is not null)
+        {
+            KeyValue? pair = store.Get(key);
+            revision = pair?.ModRevision ?? default;
+            return pair is null ? default : serializer.Read(key, pair.Value);
+        }
+
+        // Taken away while they are used: the serializer is the caller's code, and may read, too.
+        Buffers buffers = spare ?? new Buffers();
+        spare = null;
+        ReadOnlyMemory<byte> bytes = KeyText.Strict.TryGetBytes(key, buffers.Key, out int length)
+            ? buffers.Key.AsMemory(0, length)
+            : KeyText.Bytes(key);
+        buffers.Value.ResetWrittenCount();
+        T? value = store.TryGet(bytes, buffers.Value, out revision)
+            ? serializer.Read(key, buffers.Value.WrittenMemory)
+            : default;
+        spare = buffers.Value.Capacity <= KeptValueBytes ? buffers : null;
+        return value;
+    }
+
+    public static LoomRecord<string, T>? GetRecord<T>(ILoomLocalStore store, string key, ILoomSerializer<T> serializer)
+    {
+        T? value = Get(store, key, serializer, out Revision revision);
+        return revision == default ? null : new LoomRecord<string, T>(key, value!, revision);
+    }
+
+    public static async ValueTask<T?> GetAsync<T>(
+        ILoomStore store,
+        string key,
+        ILoomSerializer<T> serializer,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        KeyValue? pair = await store.GetAsync(key, consistency, ct).ConfigureAwait(false);
+        return pair is null ? default : serializer.Read(key, pair.Value);
+    }
+
+    public static async ValueTask<LoomRecord<string, T>?> GetRecordAsync<T>(
+        ILoomStore store,
+        string key,
+        ILoomSerializer<T> serializer,
+        CancellationToken ct
+    ) =>
+        await store.GetAsync(key, ct).ConfigureAwait(false) is { } pair
+            ? new(key, serializer.Read(key, pair.Value), pair.ModRevision)
+            : null;
+
+    public static ValueTask<Revision> PutAsync(
+        Writer writer,
+        string key,
+        byte[] value,
+        long lease,
+        CancellationToken ct
+    )
+    {
+        byte[] bytes = KeyText.Bytes(key);
+        return writer.Order.SendAsync(key, () => writer.PutAsync(bytes, value, lease, ct), ct);
+    }
+
+    public static async ValueTask<Revision> PutAsync(
+        Writer writer,
+        string key,
+        byte[] value,
+        TimeSpan timeToLive,
+        CancellationToken ct
+    )
+    {
+        byte[] bytes = KeyText.Bytes(key);
+        using WriteOrder.Place place = writer.Order.Join(key);
+        return await SharedLeases
+            .WriteAsync(
+                writer.Store,
+                "",
+                timeToLive,
+                id => place.SendAsync(() => writer.PutAsync(bytes, value, id, ct), ct),
+                ct
+            )
+            .ConfigureAwait(false);
+    }
+
+    public static async ValueTask<bool> DeleteAsync(Writer writer, string key, CancellationToken ct)
+    {
+        byte[] bytes = KeyText.Bytes(key);
+        return await writer.Order.SendAsync(key, () => DeleteAsync(writer, bytes, ct), ct).ConfigureAwait(false);
+    }
+
+    /// <summary>The condition tells whether the key was there. Unlike a count, it survives a retry (P2).</summary>
+    public static async ValueTask<bool> DeleteAsync(Writer writer, ReadOnlyMemory<byte> key, CancellationToken ct)
+    {
+        Transaction delete = new([Exists(key)], [new DeleteOperation(KeyRange.Single(key))], []);
+        return (await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded;
+    }
+
+    public static async ValueTask<T?> UpdateAsync<T>(
+        Writer writer,
+        string key,
+        Func<T?, T?> update,
+        ILoomSerializer<T> serializer,
+        CancellationToken ct
+    )
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        ArgumentNullException.ThrowIfNull(update);
+        T? next = default;
+        await writer.Order.WaitAsync(key, ct).ConfigureAwait(false);
+        await (writer.Loop with { Key = key }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
+        return next;
+
+        async ValueTask UpdateInAsync(TransactionBuilder t) =>
+            next = await t.UpdateAsync(key, update, serializer).ConfigureAwait(false);
+    }
+
+    public static ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct) =>
+        UpdateAsync(writer, key, old => checked(old + amount), Number.Instance, ct);
+
+    private sealed class Buffers
+    {
+        public byte[] Key { get; } = new byte[KeyBufferBytes];
+
+        public ArrayBufferWriter<byte> Value { get; } = new();
+    }
+
+    /// <summary>Decimal text, which is also the JSON of the number.</summary>
+    private sealed class Number : ILoomSerializer<long>
+    {
+        public static readonly Number Instance = new();
+
+        public byte[] Serialize(long value) => Encoding.UTF8.GetBytes(value.ToString(CultureInfo.InvariantCulture));
+
+        public long Deserialize(ReadOnlyMemory<byte> bytes) => long.Parse(bytes.Span, CultureInfo.InvariantCulture);
+    }
+}

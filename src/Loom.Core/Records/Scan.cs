@@ -1,0 +1,70 @@
+using System.Runtime.CompilerServices;
+
+namespace Loom.Store.Records;
+
+/// <summary>Reads a range of any size, in steps of bounded memory.</summary>
+internal static class Scan
+{
+    public const int MaxStepBytes = 8 << 20;
+
+    // The store counts the rest of the range in each step, so steps grow.
+    private const int MaxStepKeys = 16_384;
+
+    /// <param name="reader">The store, or a transaction.</param>
+    /// <param name="query">Its limit is that of the first step. Without a revision, each step reads the newest.</param>
+    /// <param name="ct">Stops the reading.</param>
+    public static async IAsyncEnumerable<KeyValue> PairsAsync(
+        Reader reader,
+        RangeQuery query,
+        [EnumeratorCancellation] CancellationToken ct
+    )
+    {
+        for (RangeQuery? next = query; next is not null; )
+        {
+            RangeResult step = (await StepAsync(reader, next, [], ReadConsistency.Local, ct).ConfigureAwait(false))[0];
+            foreach (KeyValue pair in step.Pairs)
+            {
+                yield return pair;
+            }
+
+            next = After(next, step);
+        }
+    }
+
+    /// <summary>The query of the next step. Null: this was the last one.</summary>
+    public static RangeQuery? After(RangeQuery query, RangeResult step) =>
+        !step.More
+            ? null
+            : query with
+            {
+                Range = Behind(query.Range, step.Pairs[^1].Key, query.SortOrder == SortOrder.Descend),
+                Limit = Math.Min(2 * step.Pairs.Count, MaxStepKeys),
+            };
+
+    /// <summary>What is left of a range after one of its keys.</summary>
+    public static KeyRange Behind(KeyRange range, ReadOnlyMemory<byte> key, bool isDescending) =>
+        isDescending ? range with { End = key } : range with { Start = (byte[])[.. key.Span, 0] };
+
+    /// <summary>Reads as many pairs as fit into a step, and then the other queries, all at one revision.</summary>
+    public static async ValueTask<RangeResult[]> StepAsync(
+        Reader reader,
+        RangeQuery query,
+        RangeQuery[] others,
+        ReadConsistency consistency,
+        CancellationToken ct
+    )
+    {
+        for (long keys = query.Limit; ; keys = Math.Max(1, keys / 4))
+        {
+            try
+            {
+                RangeQuery step = query with { Limit = keys, MaxBytes = keys == 1 ? 0 : MaxStepBytes };
+                return await reader.RangesAsync([step, .. others], consistency, ct).ConfigureAwait(false);
+            }
+            catch (LoomException large) when (large.Code == LoomErrorCode.ResponseTooLarge && keys > 1)
+            {
+                // The values are large, so fewer fit.
+            }
+        }
+    }
+}

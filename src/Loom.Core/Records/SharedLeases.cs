@@ -1,0 +1,168 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Records;
+
+/// <summary>
+/// Leases for puts with a time to live. Puts that end at about the same time share one. A lease for each put would
+/// double the writes, and a cluster holds only 500,000.
+/// </summary>
+/// <remarks>Each user has its own: a user may use a lease only with rights to all of its keys.</remarks>
+internal sealed class SharedLeases
+{
+    /// <summary>The keys of a lease are deleted in one step, for which all writes wait.</summary>
+    public const int MaxPuts = 1000;
+
+    /// <summary>Beyond this the oldest lease is not shared any more. It still ends on time.</summary>
+    private const int MaxKnown = 1024;
+
+    private const int MaxTries = 3;
+
+    private static readonly PerUser<SharedLeases> OfUsers = new(static () => new SharedLeases());
+
+    private readonly Lock gate = new();
+    private readonly List<Shared> known = [];
+
+    /// <summary>Runs a write with a lease that ends no earlier than the time to live from now.</summary>
+    /// <remarks>
+    /// Only writes to the same <paramref name="map"/> share a lease; the empty name stands for plain keys. An update puts
+    /// index entries under the record's lease, and its user may have rights to that map alone.
+    /// </remarks>
+    public static async ValueTask<T> WriteAsync<T>(
+        ILoomStore store,
+        string map,
+        TimeSpan timeToLive,
+        Func<long, ValueTask<T>> write,
+        CancellationToken ct
+    )
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        SharedLeases leases = OfUsers.Of(store);
+        for (int tries = 1; ; tries++)
+        {
+            ct.ThrowIfCancellationRequested();
+            long clusterTime = await ClusterTimeAsync(store, ct).ConfigureAwait(false);
+            Shared lease = leases.Take(store, map, timeToLive.TotalSeconds, clusterTime);
+            long id = await lease.Id.Value.WaitAsync(ct).ConfigureAwait(false);
+            try
+            {
+                return await write(id).ConfigureAwait(false);
+            }
+            catch (LoomException error) when (error.Code == LoomErrorCode.LeaseNotFound && tries < MaxTries)
+            {
+                // The lease was revoked, or it ended while the write waited. Nothing was applied.
+                leases.Forget(lease);
+            }
+        }
+    }
+
+    /// <summary>
+    /// A new lease has one slack more than asked, and a known one may have two. So a new lease ends at least one
+    /// slack away from all others of its map, whatever times the callers ask for.
+    /// </summary>
+    private Shared Take(ILoomStore store, string map, double seconds, long clusterTime)
+    {
+        double slack = Math.Max(1, seconds / 100);
+        TimeSpan now = BootTime.For(store.Time).GetElapsedTime(0);
+        lock (gate)
+        {
+            Shared? lease = known.FindLast(one =>
+                one.Map == map
+                && one.Left(now, clusterTime) is var left
+                && left >= seconds
+                && left <= Math.Ceiling(seconds + (2 * slack))
+            );
+            if (lease is null)
+            {
+                known.RemoveAll(one => one.Left(now, clusterTime) <= 0);
+                if (known.Count == MaxKnown)
+                {
+                    known.RemoveAt(0);
+                }
+
+                known.Add(
+                    lease = new Shared(Math.Ceiling(seconds + slack), now, own => GrantAsync(store, own)) { Map = map }
+                );
+            }
+
+            if (++lease.Puts == MaxPuts)
+            {
+                known.Remove(lease);
+            }
+
+            return lease;
+        }
+    }
+
+    /// <summary>No caller's token cancels it: others wait for the same grant. The store's timeout bounds it.</summary>
+    private async Task<long> GrantAsync(ILoomStore store, Shared lease)
+    {
+        try
+        {
+            // The store refuses what is too long, with its own message.
+            TimeSpan time = TimeSpan.FromSeconds(Math.Min(lease.Seconds, TimeSpan.MaxValue.TotalSeconds / 2));
+            LeaseGrant grant = await store.Leases.GrantAsync(time).ConfigureAwait(false);
+            long clusterTime = await ClusterTimeAsync(store, CancellationToken.None).ConfigureAwait(false);
+            lock (gate)
+            {
+                lease.GrantedAt = clusterTime;
+            }
+
+            return grant.Id;
+        }
+        catch (Exception exception)
+        {
+            Forget(lease);
+            if (exception is LoomException { Outcome: WriteOutcome.Unknown } unknown)
+            {
+                throw TypedErrors.NotSent("the lease for the time to live", unknown);
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>In ns. A client would need a round trip for it, so it goes by its own clock alone.</summary>
+    private static async ValueTask<long> ClusterTimeAsync(ILoomStore store, CancellationToken ct) =>
+        store is ILoomLocalStore
+            ? (await store.GetInfoAsync(ct).ConfigureAwait(false)).ClusterTime.Ticks * TimeSpan.NanosecondsPerTick
+            : 0;
+
+    private void Forget(Shared lease)
+    {
+        lock (gate)
+        {
+            known.Remove(lease);
+        }
+    }
+
+    private sealed class Shared
+    {
+        private readonly TimeSpan askedAt;
+
+        public Shared(double seconds, TimeSpan askedAt, Func<Shared, Task<long>> grant)
+        {
+            this.askedAt = askedAt;
+            Seconds = seconds;
+            Id = new Lazy<Task<long>>(() => grant(this));
+        }
+
+        public required string Map { get; init; }
+
+        public double Seconds { get; }
+
+        /// <summary>Lazy, so that the grant does not begin under the lock.</summary>
+        public Lazy<Task<long>> Id { get; }
+
+        public int Puts { get; set; }
+
+        /// <summary>Cluster time, ns; null while the grant is under way.</summary>
+        public long? GrantedAt { get; set; }
+
+        /// <summary>
+        /// Seconds that the lease has at least. Cluster time runs at most at real speed, so the store's clock is on
+        /// the safe side. That clock misses a pause of the whole virtual machine: cluster time shows it.
+        /// </summary>
+        public double Left(TimeSpan now, long clusterTime) =>
+            Seconds - Math.Max((now - askedAt).TotalSeconds, (clusterTime - (GrantedAt ?? clusterTime)) / 1e9);
+    }
+}

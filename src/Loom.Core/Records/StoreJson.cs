@@ -1,0 +1,65 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace Loom.Store.Records;
+
+/// <summary>The serializer of a type by the JSON options of a store. Bytes always stay as they are.</summary>
+internal static class StoreJson
+{
+    private const string OnlyWithReflection = "The trimmer removes this branch where JSON may not use reflection.";
+
+    /// <summary>
+    /// For a key outside of a map. Text is its UTF-8 bytes there, so that other clients and the configuration read what
+    /// the caller wrote.
+    /// </summary>
+    public static ILoomSerializer<T> OfPlainKey<T>(ILoomStore store) =>
+        Text.Instance as ILoomSerializer<T> ?? Of<T>(store.JsonOptions);
+
+    /// <param name="options">They become read-only. Null: the defaults.</param>
+    /// <exception cref="NotSupportedException">The program has no reflection, and the options do not know the type.</exception>
+    public static ILoomSerializer<T> Of<T>(JsonSerializerOptions? options) =>
+        RawBytes<T>.Instance
+        ?? (options is null ? Known<T>.Default ??= Make<T>(null) : Known<T>.ByOptions.GetValue(options, Make<T>));
+
+    [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = OnlyWithReflection)]
+    [UnconditionalSuppressMessage("AOT", "IL3050", Justification = OnlyWithReflection)]
+    private static JsonValues<T> Make<T>(JsonSerializerOptions? options)
+    {
+        if (JsonSerializer.IsReflectionEnabledByDefault)
+        {
+            options ??= JsonDefaults.Options;
+            options.MakeReadOnly(populateMissingResolver: true);
+        }
+
+        if (options?.TypeInfoResolver is not null)
+        {
+            options.MakeReadOnly();
+            if (options.TryGetTypeInfo(typeof(T), out JsonTypeInfo? type))
+            {
+                return new JsonValues<T>((JsonTypeInfo<T>)type);
+            }
+        }
+
+        throw new NotSupportedException(
+            $"The JSON options of the store do not know the type {typeof(T).Name}. Nothing was applied. Add the type to a JsonSerializerContext. Then set JsonOptions in the store's options to the Options of that context."
+        );
+    }
+
+    private static class Known<T>
+    {
+        public static readonly ConditionalWeakTable<JsonSerializerOptions, ILoomSerializer<T>> ByOptions = [];
+
+        public static ILoomSerializer<T>? Default { get; set; }
+    }
+
+    private sealed class Text : ILoomSerializer<string>
+    {
+        public static readonly object Instance = new Text();
+
+        public byte[] Serialize(string value) => KeyText.Strict.GetBytes(value);
+
+        public string Deserialize(ReadOnlyMemory<byte> bytes) => KeyText.Strict.GetString(bytes.Span);
+    }
+}

@@ -1,0 +1,183 @@
+using System.Diagnostics.CodeAnalysis;
+using Loom.Store.Records;
+using static System.Diagnostics.CodeAnalysis.DynamicallyAccessedMemberTypes;
+
+namespace Loom.Store;
+
+// String keys, typed values and maps. The store and the fence of the transaction count, not those of a map.
+public sealed partial class TransactionBuilder
+{
+    /// <inheritdoc cref="Get(ReadOnlyMemory{byte})"/>
+    public TransactionBuilder Get(string key) => Get(KeyText.Bytes(key));
+
+    /// <inheritdoc cref="GetAsync(ReadOnlyMemory{byte})"/>
+    public ValueTask<KeyValue?> GetAsync(string key) => GetAsync(KeyText.Bytes(key));
+
+    /// <summary>
+    /// Reads a value now; the default of the type if the key is absent. The commit holds only if the key is unchanged.
+    /// Errors are those of <see cref="GetAsync(ReadOnlyMemory{byte})"/>, and UnreadableRecord.
+    /// </summary>
+    public async ValueTask<T?> GetAsync<T>(string key) =>
+        await GetAsync(key).ConfigureAwait(false) is { } pair
+            ? StoreJson.OfPlainKey<T>(Reads.Store).Read(key, pair.Value)
+            : default;
+
+    /// <summary>
+    /// Reads a record of a map now; the default of the type if the key is absent. The commit holds only if the record
+    /// is unchanged. Errors are those of <see cref="GetAsync(ReadOnlyMemory{byte})"/>, and UnreadableRecord.
+    /// </summary>
+    public async ValueTask<TValue?> GetAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        string id = map.Layout.IdOf(key);
+        return await GetAsync(map.Layout.KeyOf(id)).ConfigureAwait(false) is { } pair
+            ? map.Layout.ReadValue(id, pair)
+            : default;
+    }
+
+    /// <summary>
+    /// The same query of a map or an index, through the transaction. The commit holds only if no record that it has
+    /// read has changed, entered or left. Errors are those of <see cref="GetAsync(ReadOnlyMemory{byte})"/>.
+    /// </summary>
+    public LoomQuery<TKey, TValue> Query<TKey, TValue>(LoomQuery<TKey, TValue> query)
+    {
+        ArgumentNullException.ThrowIfNull(query);
+        return query.Through(Reader);
+    }
+
+    /// <summary>Puts a value, with a lease or without (0). Text and bytes stay as they are, and all else is JSON.</summary>
+    public TransactionBuilder Put<T>(string key, T value, long lease = 0) =>
+        Put(KeyText.Bytes(key), StoreJson.OfPlainKey<T>(Reads.Store).Write(value), lease);
+
+    /// <summary>Deletes a key.</summary>
+    public TransactionBuilder Delete(string key) => Delete(KeyRange.Single(key));
+
+    /// <summary>Changes a value, and returns the new one. The key keeps its time to live.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="update">
+    /// Gets the value, or the default of the type if the key is missing. Returns the new value, or null to delete the key.
+    /// Its exception fails the whole transaction, also if the caller catches it.
+    /// </param>
+    public ValueTask<T?> UpdateAsync<T>(string key, Func<T?, T?> update) =>
+        UpdateAsync(key, update, StoreJson.OfPlainKey<T>(Reads.Store));
+
+    /// <summary>Changes a record of a map with its index entries, and returns the new value. The record keeps its time to live.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="update">As for a key outside of a map.</param>
+    /// <exception cref="LoomException">UniqueViolation or OutdatedMap. The whole transaction fails with it.</exception>
+    public ValueTask<TValue?> UpdateAsync<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        Func<TValue?, TValue?> update
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        return UpdateAsync(map.Layout, map.Layout.IdOf(key), update);
+    }
+
+    /// <summary>Puts a record of a map with its index entries, with a lease or without (0).</summary>
+    /// <remarks>
+    /// The transaction reads the old record by itself. If that gives UniqueViolation or OutdatedMap, the function's next
+    /// read and the commit fail with it.
+    /// </remarks>
+    public TransactionBuilder Put<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        TValue value,
+        long lease = 0
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        return Write(map.Layout, map.Layout.IdOf(key), map.Layout.Prepare(map.Layout.IdOf(key), value), lease);
+    }
+
+    /// <summary>Deletes a record of a map with its index entries. Errors come as for a put.</summary>
+    public TransactionBuilder Delete<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        return Write(map.Layout, map.Layout.IdOf(key), null, 0);
+    }
+
+    /// <summary>
+    /// Puts a record of a map, and adds the condition that the record has the expected revision (0: it is missing).
+    /// Check <see cref="TransactionResult.Succeeded"/>. Call it before <see cref="Otherwise"/>.
+    /// </summary>
+    public TransactionBuilder PutIfUnchanged<[DynamicallyAccessedMembers(PublicConstructors)] TKey, TValue>(
+        LoomMap<TKey, TValue> map,
+        TKey key,
+        TValue value,
+        Revision expected
+    )
+        where TKey : notnull
+    {
+        ArgumentNullException.ThrowIfNull(map);
+        return When(Conditions.ModRevision(map.Layout.KeyOf(map.Layout.IdOf(key))) == expected).Put(map, key, value);
+    }
+
+    internal ValueTask<T?> UpdateAsync<T>(string key, Func<T?, T?> update, ILoomSerializer<T> serializer)
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        byte[] bytes = KeyText.Bytes(key);
+        return Reads.PlanAsync<T?>(async at =>
+        {
+            KeyValue? old = await (Reader with { At = at }).GetAsync(bytes).ConfigureAwait(false);
+            T? value = update(old is null ? default : serializer.Read(key, old.Value));
+
+            // The put keeps the lease without naming it. To name it, a user needs rights to all keys that share it.
+            Operation write = value is null
+                ? new DeleteOperation(KeyRange.Single(bytes))
+                : new PutOperation(bytes, serializer.Write(value)) { IgnoreLease = old is { Lease: not 0 } };
+            return (write, value);
+        });
+    }
+
+    internal ValueTask<TValue?> UpdateAsync<TKey, TValue>(
+        MapLayout<TKey, TValue> map,
+        string id,
+        Func<TValue?, TValue?> update
+    )
+    {
+        ArgumentNullException.ThrowIfNull(update);
+        return Reads.PlanAsync<TValue?>(async at =>
+        {
+            SeenRecord<TKey, TValue> seen = await SeenRecord
+                .ReadAsync(map, Reader with { At = at }, id)
+                .ConfigureAwait(false);
+            TValue? next = update(seen.Value);
+            return (
+                await seen.ReplaceAsync(next is null ? null : map.Prepare(id, next), seen.Lease).ConfigureAwait(false),
+                next
+            );
+        });
+    }
+
+    private TransactionBuilder Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, long lease)
+    {
+        // The run keeps its error, and waits for its end.
+        _ = Reads
+            .PlanAsync<bool>(async at =>
+            {
+                Reader reader = Reader with { At = at };
+                if (map.IsPlain && await reader.GetAsync(map.CheckedKey).ConfigureAwait(false) is null)
+                {
+                    return (map.WriteOf(id, next, lease), true);
+                }
+
+                SeenRecord<TKey, TValue> seen = await SeenRecord.ReadAsync(map, reader, id).ConfigureAwait(false);
+                return (await seen.ReplaceAsync(next, lease).ConfigureAwait(false), true);
+            })
+            .AsTask();
+        return this;
+    }
+}

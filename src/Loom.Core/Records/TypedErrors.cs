@@ -1,0 +1,100 @@
+using System.Globalization;
+
+namespace Loom.Store.Records;
+
+/// <summary>Faults of typed records: code, cause, outcome, fix, in that order.</summary>
+internal static class TypedErrors
+{
+    public static LoomException Taken(string index, string key, string owner) =>
+        new(
+            LoomErrorCode.UniqueViolation,
+            $"The record {KeyText.Show(key)} needs a value of the unique index '{index}' that the record {KeyText.Show(owner)} has. Nothing was applied. Choose another value, or change that record first."
+        );
+
+    public static LoomException OtherIndex(string map, StoredIndex stored, string? ownType) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            ownType is null
+                ? $"The map '{map}' has the index '{stored.Name}' ({stored.Type}), and this process lacks it. Nothing was applied. Add it with AddIndex before the first write, or remove it with DropIndexAsync."
+                : $"The index '{stored.Name}' of the map '{map}' is stored as ({stored.Type}), and this process has it as ({ownType}). Nothing was applied. Give the changed index a new name, or remove the stored one with DropIndexAsync."
+        );
+
+    public static LoomException NewerRecord(string key, int version, int own) =>
+        new(
+            LoomErrorCode.OutdatedMap,
+            $"The record {KeyText.Show(key)} has version {version}, and the map of this process has version {own}. Nothing was applied. Use a process whose map has version {version} or higher (SetVersion)."
+        );
+
+    public static LoomException NotBuilt(string map, string index) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index}' of the map '{map}' does not agree with the records yet. When all writers have the index, call its RebuildAsync and wait for the end."
+        );
+
+    public static LoomException Dropped(string map, string index) =>
+        new(
+            LoomErrorCode.IndexNotBuilt,
+            $"The index '{index}' of the map '{map}' was dropped during this rebuild. If you still need it, call RebuildAsync again."
+        );
+
+    public static LoomException TooManyEntries(string key, int entries, int most) =>
+        new(
+            LoomErrorCode.TooManyOperations,
+            $"The record {KeyText.Show(key)} has {entries} values in its indexes, and at most {most} are accepted. Nothing was applied. Shorten its lists, or keep their items in a map of their own."
+        );
+
+    public static LoomException Conflict(string key, int attempts) =>
+        new(
+            LoomErrorCode.Conflict,
+            $"Other writers changed {KeyText.Show(key)} first, in each of {attempts} attempts. Nothing was applied. Try again, or spread the writes over more keys."
+        );
+
+    public static LoomException AlwaysCompacted() =>
+        new(
+            LoomErrorCode.Conflict,
+            "In each run of the transaction's function, a compaction removed the revision that it read. Nothing was applied. Make the function faster, or keep more history."
+        );
+
+    public static LoomException Overtaken(string key) =>
+        new(
+            LoomErrorCode.Conflict,
+            $"The shared lease of a put to {KeyText.Show(key)} had ended, and this process has sent a later write of that key. The put was not applied. Put the value again if it is still the newest."
+        );
+
+    public static LoomException Unreadable(string key, Type type, Exception inner) =>
+        new(
+            LoomErrorCode.UnreadableRecord,
+            $"The record {KeyText.Show(key)} cannot be read as {type.Name}: {inner.Message.TrimEnd('.')}. Nothing was applied. Read it with the type and serializer that wrote it, or replace it.",
+            WriteOutcome.NotApplied,
+            inner
+        );
+
+    public static LoomException QueueFull(string key, int callers) =>
+        new(
+            LoomErrorCode.Overloaded,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{callers:N0} callers of this process wait to change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+            )
+        );
+
+    public static LoomException NoTurn(string key) =>
+        new(
+            LoomErrorCode.Overloaded,
+            $"This call waited too long behind other callers of this process that change {KeyText.Show(key)}. Nothing was applied. Try again later, or spread the writes over more keys."
+        );
+
+    /// <summary>A step before the write failed. Whatever became of that step, the write itself was never sent.</summary>
+    public static LoomException NotSent(string step, LoomException inner) =>
+        new(
+            inner.Code,
+            $"The cluster did not confirm {step}. Outcome of this write: not applied. Try again.",
+            WriteOutcome.NotApplied,
+            inner
+        );
+
+    public static InvalidOperationException NoReplica() =>
+        new(
+            "Get and GetRecord read the replica in this process, and this store has none. Await GetAsync or GetRecordAsync."
+        );
+}

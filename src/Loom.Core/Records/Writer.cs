@@ -1,0 +1,25 @@
+namespace Loom.Store.Records;
+
+/// <summary>Where typed writes go: to the store, or through a fence on it. Reads and leases need no fence.</summary>
+internal readonly record struct Writer(ILoomStore Store, ILoomKeys Keys)
+{
+    public WriteOrder Order => WriteOrder.Of(Store);
+
+    public CommitLoop Loop =>
+        new(Store, Keys is FencedStore fence ? (built, ct) => fence.TransactAsync(built, null, ct) : null);
+
+    public static Writer Of(ILoomKeys store) =>
+        store switch
+        {
+            ILoomStore own => new(own, own),
+            FencedStore fence => new(fence.Unfenced, fence),
+            null => throw new ArgumentNullException(nameof(store)),
+            _ => throw new ArgumentException("Pass an ILoomStore or a FencedStore.", nameof(store)),
+        };
+
+    public ValueTask<Revision> PutAsync(byte[] key, ReadOnlyMemory<byte> value, long lease, CancellationToken ct) =>
+        Keys.PutAsync(key, value, lease, ct);
+
+    public ValueTask<TransactionResult> TransactAsync(Transaction transaction, CancellationToken ct) =>
+        Keys.TransactAsync(transaction, null, ct);
+}

@@ -1,0 +1,360 @@
+using System.Diagnostics;
+using System.Runtime.ExceptionServices;
+using Loom.Store.Transactions;
+
+namespace Loom.Store;
+
+/// <summary>
+/// The reads of one run of a transaction's function. All see the revision of the first one, and the function's own
+/// writes. Each is noted for the commit (X1, X2). While the function runs, <see cref="Current"/> follows its awaits,
+/// so that a store can send its plain reads here. Safe from any thread.
+/// </summary>
+/// <remarks>On a local store every method completes before it returns. Through a client none blocks a thread.</remarks>
+internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
+{
+    private static readonly AsyncLocal<TransactionReads?> Running = new();
+    private static readonly NestedOperation Unplanned = new(new Transaction([], [], []));
+
+    private volatile bool hasEnded;
+    private long revision;
+    private Task planned = Task.CompletedTask;
+    private ExceptionDispatchInfo? failedWrite;
+
+    /// <summary>The run whose function is the caller. A task that the function has left behind belongs to none.</summary>
+    public static TransactionReads? Current => Running.Value is { hasEnded: false } reads ? reads : null;
+
+    public ILoomStore Store => store;
+
+    /// <summary>Guards this object and its builder: the function may use both from several tasks.</summary>
+    public Lock Gate { get; } = new();
+
+    public ReadSet Set { get; } = new();
+
+    /// <summary>The operations of the branch that the function is building.</summary>
+    public List<Operation> Writes { get; set; } = [];
+
+    /// <summary>The revision of all reads; 0: there was none yet.</summary>
+    public long Revision => Volatile.Read(ref revision);
+
+    /// <summary>A read was tried, so what the function did may rest on a replica that is behind.</summary>
+    public bool HasRead { get; private set; }
+
+    /// <summary>A read found its revision compacted. The run does not count, even if the function caught the error.</summary>
+    public bool IsCompacted { get; private set; }
+
+    /// <summary>A plain write was refused. The commit fails too, because the function may not have awaited that write.</summary>
+    public bool TriedToWrite { get; private set; }
+
+    /// <summary>Until the calling async method returns, its calls belong to this run, or with null to none.</summary>
+    public static void Enter(TransactionReads? reads) => Running.Value = reads;
+
+    /// <summary>
+    /// The current run, if it is on this decorator. Reads must join it above the decorator, which may change keys and
+    /// values. An <see cref="IStoreView"/> sends its reads here by itself.
+    /// </summary>
+    public static TransactionReads? OfDecorator(ILoomStore source) =>
+        source is not IStoreView && Current is { } reads && ReferenceEquals(reads.Store, source) ? reads : null;
+
+    /// <summary>Refuses a write that a function makes beside its transaction.</summary>
+    public static void ThrowIfInside(ILoomStore written)
+    {
+        if (Current is { } reads && reads.MayBeOn(written))
+        {
+            reads.TriedToWrite = true;
+            throw TransactionErrors.WritesDirectly();
+        }
+    }
+
+    /// <summary>Ends the run when all its writes are planned. Throws the error of the first write that has failed.</summary>
+    public async ValueTask FinishAsync()
+    {
+        while (TryEnd() is { } open)
+        {
+            await open.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        failedWrite?.Throw();
+    }
+
+    public void End()
+    {
+        lock (Gate)
+        {
+            hasEnded = true;
+        }
+    }
+
+    public void ThrowIfEnded()
+    {
+        if (hasEnded)
+        {
+            throw TransactionErrors.Ended();
+        }
+    }
+
+    /// <summary>The revision of the reads, which is <paramref name="now"/> if there was none yet.</summary>
+    public Revision Pin(ILoomStore source, Revision now)
+    {
+        _ = Begin(source);
+        Interlocked.CompareExchange(ref revision, now.Number, 0);
+        return new Revision(Revision);
+    }
+
+    /// <summary>
+    /// Adds a write that must read first. It takes its place in the branch now, and later reads wait for it. If it fails,
+    /// the whole run fails, because the function may not await it.
+    /// </summary>
+    public ValueTask<T> PlanAsync<T>(Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan)
+    {
+        lock (Gate)
+        {
+            ReadPosition at = Begin(store);
+            Writes.Add(Unplanned);
+            ValueTask<T> filling = FillAsync(at, plan);
+            if (filling.IsCompletedSuccessfully)
+            {
+                return filling;
+            }
+
+            Task<T> task = filling.AsTask();
+            planned = planned.IsCompleted ? task : Task.WhenAll(planned, task);
+            return new(task);
+        }
+    }
+
+    /// <summary>The lock keeps a write that another thread plans from making this read wait.</summary>
+    public RangeResult RangeNow(ILoomLocalStore source, RangeQuery query)
+    {
+        lock (Gate)
+        {
+            ValueTask<RangeResult> read = RangeAsync(source, query);
+#pragma warning disable RS0030 // It has completed.
+            return read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
+#pragma warning restore RS0030
+        }
+    }
+
+    /// <param name="source">The store, or a view of it. Its user's rights count for this read.</param>
+    /// <param name="query">Sorted by key, unless it reads an older revision.</param>
+    /// <param name="at">Null: where the function is now.</param>
+    public async ValueTask<RangeResult> RangeAsync(ILoomStore source, RangeQuery query, ReadPosition? at = null)
+    {
+        at ??= Begin(source);
+        await WaitForWritesAsync(at).ConfigureAwait(false);
+        if (query.Revision.Number > 0 && Revision == 0)
+        {
+            await FetchPinnedAsync(source, [new(KeyRange.Single(query.Range.Start)) { CountOnly = true }])
+                .ConfigureAwait(false);
+        }
+
+        // History cannot change, so it needs no condition.
+        return query.Revision.Number > Revision ? throw TransactionErrors.Unprotected("a read of a later revision")
+            : query.Revision.Number > 0 && query.Revision.Number < Revision
+                ? (await FetchAsync(source, [query]).ConfigureAwait(false))[0]
+            : IsInKeyOrder(query) ? (await ReadAsync(source, [query], at).ConfigureAwait(false))[0]
+            : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
+    }
+
+    /// <summary>Several reads. Through a client they share one request, unless one is of an older revision.</summary>
+    public async ValueTask<RangeResult[]> RangesAsync(ILoomStore source, RangeQuery[] queries, ReadPosition? at = null)
+    {
+        at ??= Begin(source);
+        if (
+            source is not ILoomLocalStore
+            && Array.TrueForAll(queries, query =>
+                IsInKeyOrder(query) && (query.Revision.Number == 0 || query.Revision.Number == Revision)
+            )
+        )
+        {
+            await WaitForWritesAsync(at).ConfigureAwait(false);
+            return await ReadAsync(source, queries, at).ConfigureAwait(false);
+        }
+
+        RangeResult[] results = new RangeResult[queries.Length];
+        for (int i = 0; i < queries.Length; i++)
+        {
+            results[i] = await RangeAsync(source, queries[i], at).ConfigureAwait(false);
+        }
+
+        return results;
+    }
+
+    /// <summary>The reads of a read-only transaction that the function has made.</summary>
+    public async ValueTask<TransactionResult> TransactAsync(ILoomStore source, Transaction transaction)
+    {
+        if (transaction.Compares.Count > 0)
+        {
+            throw TransactionErrors.Unprotected("another transaction with conditions");
+        }
+
+        RangeResult[] results = await RangesAsync(
+                source,
+                [.. transaction.Success.Select(read => ((RangeOperation)read).Query)]
+            )
+            .ConfigureAwait(false);
+        Revision now =
+            Revision != 0
+                ? new Revision(Revision)
+                : Pin(source, (await source.GetInfoAsync(ct).ConfigureAwait(false)).Revision);
+        return new TransactionResult
+        {
+            Revision = now,
+            Succeeded = true,
+            Results = results,
+        };
+    }
+
+    private static bool IsInKeyOrder(RangeQuery query) => query.SortTarget == SortTarget.Key && !query.IsFiltered;
+
+    private bool IsOn(ILoomStore other) =>
+        ReferenceEquals(store, other)
+        || (store is IStoreView own && other is IStoreView view && own.Shared == view.Shared);
+
+    /// <summary>A decorator shows its store by its leases. If it wraps those too, it may be on any store.</summary>
+    private bool MayBeOn(ILoomStore other) =>
+        IsOn(other)
+        || (other is IStoreView bare && (store.Leases is not IStorePart part || part.Shared == bare.Shared));
+
+    /// <summary>Null: the run has ended. Else the writes that it must wait for.</summary>
+    private Task? TryEnd()
+    {
+        lock (Gate)
+        {
+            hasEnded |= planned.IsCompleted;
+            return hasEnded ? null : planned;
+        }
+    }
+
+    private ReadPosition Begin(ILoomStore source)
+    {
+        lock (Gate)
+        {
+            ThrowIfEnded();
+            HasRead = true;
+            return IsOn(source)
+                ? new ReadPosition(Writes, Writes.Count, planned)
+                : throw TransactionErrors.Unprotected("a read of another store, or a direct read through a decorator");
+        }
+    }
+
+    private async ValueTask WaitForWritesAsync(ReadPosition at)
+    {
+        await at.Planned.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        failedWrite?.Throw();
+    }
+
+    private async ValueTask<T> FillAsync<T>(
+        ReadPosition at,
+        Func<ReadPosition, ValueTask<(Operation Write, T Result)>> plan
+    )
+    {
+        try
+        {
+            (Operation write, T result) = await plan(at).ConfigureAwait(false);
+            lock (Gate)
+            {
+                at.Branch[at.Count] = write;
+            }
+
+            return result;
+        }
+        catch (Exception exception)
+        {
+            Interlocked.CompareExchange(ref failedWrite, ExceptionDispatchInfo.Capture(exception), null);
+            throw;
+        }
+    }
+
+    private async ValueTask<RangeResult[]> ReadAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
+    {
+        RangeMerge[] merges = new RangeMerge[queries.Length];
+        RangeQuery[] fetches = new RangeQuery[queries.Length];
+        RangeResult[]? results = null;
+        lock (Gate)
+        {
+            for (int i = 0; i < queries.Length; i++)
+            {
+                merges[i] = new RangeMerge(queries[i], OwnWrites.Within(queries[i].Range, at));
+                fetches[i] = merges[i].ToFetch();
+            }
+
+            // Each write of a map without indexes asks for the same absent key.
+            if (source == store && queries is [{ } only] && Set.IsAbsent(only.Range))
+            {
+                results = [new() { Revision = new Revision(Revision), Count = 0 }];
+            }
+        }
+
+        results ??= await FetchPinnedAsync(source, fetches).ConfigureAwait(false);
+        for (int i = 0; i < results.Length; i++)
+        {
+            Protect(merges[i].Seen(results[i]), results[i]);
+            results[i] = merges[i].ResultOf(results[i], Revision);
+        }
+
+        return results;
+    }
+
+    private void Protect(KeyRange seen, RangeResult stored)
+    {
+        lock (Gate)
+        {
+            // The commit has taken the conditions, and the function has not awaited this read.
+            ThrowIfEnded();
+            if (Set.Count <= ReadSet.MaxConditions)
+            {
+                Set.AddRange(seen, stored.Pairs, Revision);
+            }
+
+            if (Set.Count > ReadSet.MaxConditions)
+            {
+                throw TransactionErrors.TooManyReads();
+            }
+        }
+    }
+
+    /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>
+    private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries)
+    {
+        try
+        {
+            while (true)
+            {
+                long pinned = Revision;
+                for (int i = 0; i < queries.Length; i++)
+                {
+                    queries[i] =
+                        queries[i].Revision.Number == pinned
+                            ? queries[i]
+                            : queries[i] with
+                            {
+                                Revision = new Revision(pinned),
+                            };
+                }
+
+                RangeResult[] stored = await FetchAsync(source, queries).ConfigureAwait(false);
+                if (
+                    pinned != 0
+                    || stored is not [{ Revision.Number: var read }, ..]
+                    || Interlocked.CompareExchange(ref revision, read, 0) is 0
+                    || Revision == read
+                )
+                {
+                    return stored;
+                }
+            }
+        }
+        catch (LoomException exception) when (exception.Code == LoomErrorCode.Compacted)
+        {
+            IsCompacted = true;
+            throw;
+        }
+    }
+
+    private async ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries)
+    {
+        // The store must not send this read back here, even if a decorator makes it later and on another thread.
+        Enter(null);
+        return await RangeBatch.ReadAsync(source, queries, ReadConsistency.Local, ct).ConfigureAwait(false);
+    }
+}

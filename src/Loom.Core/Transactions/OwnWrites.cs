@@ -1,0 +1,90 @@
+using Loom.Store.Model;
+
+namespace Loom.Store.Transactions;
+
+/// <summary>The writes that a transaction has collected, as its own later reads see them (X2).</summary>
+internal static class OwnWrites
+{
+    /// <summary>The revision of a pair that is not committed yet. No stored pair ever has it.</summary>
+    public const long Uncommitted = long.MaxValue;
+
+    /// <summary>The puts and deletes of a branch that may change the range, in their order.</summary>
+    /// <exception cref="InvalidOperationException">One of them depends on the conditions of a nested transaction.</exception>
+    public static Operation[] Within(KeyRange range, ReadPosition at) =>
+        at.Count == 0 ? [] : [.. Find(range, at.Branch.Take(at.Count), isConditional: false)];
+
+    /// <summary>How many stored keys the writes can delete; null: any number.</summary>
+    public static int? MostDeleted(Operation[] writes) =>
+        writes.Any(write => write is DeleteOperation { Range.IsSingle: false })
+            ? null
+            : writes.Count(write => write is DeleteOperation);
+
+    /// <summary>The pairs of a range after the writes, in key order.</summary>
+    public static List<KeyValue> Apply(Operation[] writes, KeyRange range, IReadOnlyList<KeyValue> stored)
+    {
+        SortedDictionary<ReadOnlyMemory<byte>, KeyValue> pairs = new(ByteOrder.Instance);
+        foreach (KeyValue pair in stored)
+        {
+            pairs.Add(pair.Key, pair);
+        }
+
+        foreach (Operation write in writes)
+        {
+            if (write is PutOperation put && range.Contains(put.Key.Span))
+            {
+                pairs[put.Key] = After(put, pairs.GetValueOrDefault(put.Key));
+            }
+            else if (write is DeleteOperation delete)
+            {
+                foreach (ReadOnlyMemory<byte> key in pairs.Keys.Where(key => delete.Range.Contains(key.Span)).ToList())
+                {
+                    pairs.Remove(key);
+                }
+            }
+        }
+
+        return [.. pairs.Values];
+    }
+
+    private static KeyValue After(PutOperation put, KeyValue? old) =>
+        new(
+            put.Key,
+            put.IgnoreValue ? old?.Value ?? default : put.Value,
+            old?.CreateRevision ?? new Revision(Uncommitted),
+            new Revision(Uncommitted),
+            (old?.Version ?? 0) + 1,
+            put.IgnoreLease ? old?.Lease ?? 0 : put.Lease
+        );
+
+    private static IEnumerable<Operation> Find(KeyRange range, IEnumerable<Operation> branch, bool isConditional)
+    {
+        foreach (Operation operation in branch)
+        {
+            if (operation is NestedOperation { Transaction: var nested })
+            {
+                IEnumerable<Operation> inner =
+                    nested.Compares.Count == 0
+                        ? Find(range, nested.Success, isConditional)
+                        : Find(range, nested.Success.Concat(nested.Failure), isConditional: true);
+                foreach (Operation write in inner)
+                {
+                    yield return write;
+                }
+            }
+            else if (Changes(operation, range))
+            {
+                yield return isConditional ? throw TransactionErrors.ReadsConditionalWrite() : operation;
+            }
+        }
+    }
+
+    private static bool Changes(Operation operation, KeyRange range) =>
+        operation switch
+        {
+            PutOperation put => range.Contains(put.Key.Span),
+            DeleteOperation { Range: var deleted } => !deleted.IsEmpty()
+                && (range.Contains(deleted.Start.Span) || deleted.Contains(range.Start.Span)),
+            RangeOperation or ConflictOperation => false,
+            _ => throw new ArgumentException($"unknown operation {operation.GetType().Name}", nameof(operation)),
+        };
+}

@@ -1,0 +1,7 @@
+namespace Loom.Store.Transactions;
+
+/// <summary>Where a function was when it began a read. The read sees the writes before that point, and no later one.</summary>
+/// <param name="Branch">The operations of the branch that the function was building.</param>
+/// <param name="Count">How many it had.</param>
+/// <param name="Planned">Completes when all of those are known. A write of a map first reads what it replaces.</param>
+internal sealed record ReadPosition(List<Operation> Branch, int Count, Task Planned);

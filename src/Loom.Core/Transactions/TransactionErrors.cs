@@ -1,0 +1,41 @@
+using System.Globalization;
+
+namespace Loom.Store.Transactions;
+
+/// <summary>What the function of a transaction must not do. Each text says what to do instead.</summary>
+internal static class TransactionErrors
+{
+    public static LoomException TooManyReads() =>
+        new(
+            LoomErrorCode.TooManyOperations,
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The transaction has read more than {ReadSet.MaxConditions:N0} keys and ranges. Nothing was applied. Read less, for example by keeping a count in a key."
+            )
+        );
+
+    public static InvalidOperationException ConditionAfterOtherwise() =>
+        new(
+            "When was called after Otherwise, but conditions choose between both branches. Nothing was applied. Call When first, or put a transaction into the branch with Nested."
+        );
+
+    public static InvalidOperationException Ended() =>
+        new(
+            "The function of this transaction has returned. This call is not part of the transaction, and was not applied. Await all work inside the function."
+        );
+
+    public static InvalidOperationException Unprotected(string what) =>
+        new(
+            $"The function of a transaction made {what}, which the commit cannot protect. Nothing was applied. Read through the transaction, or read before it begins."
+        );
+
+    public static InvalidOperationException WritesDirectly() =>
+        new(
+            "The function of a transaction wrote to the store directly, but it may run several times. Nothing was applied. Write through the transaction: t.Put, t.UpdateAsync, t.Delete, jobs.Enqueue(t, ...). Take a lock or a lease before the transaction."
+        );
+
+    public static InvalidOperationException ReadsConditionalWrite() =>
+        new(
+            "The function of a transaction read a key after an enqueue or a nested transaction that may write it. Nothing was applied. Read the key first."
+        );
+}

@@ -1,0 +1,123 @@
+using Loom.Client.Tests.Support;
+using Loom.Store;
+using Loom.TestSupport;
+using static Loom.Client.Tests.Support.Steps;
+
+namespace Loom.Client.Tests;
+
+/// <summary>Goal: no asynchronous call of a client blocks a thread, and none makes more round trips than it needs.</summary>
+internal sealed class BurstTests
+{
+    private readonly string name = Guid.NewGuid().ToString("N");
+
+    [Test]
+    public async Task Each_call_returns_to_its_caller_while_the_server_has_not_responded()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> map = client.Map<int, int>(name + "/burst");
+        LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value);
+        await map.PutAsync(-1, -1);
+        TaskCompletionSource responds = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        server.Gate = responds.Task;
+        List<Task> calls = [];
+        try
+        {
+            // One thread makes all calls. The first one that blocked would keep it here.
+            await Task.Run(() =>
+                {
+                    for (int key = 0; key < 200; key++)
+                    {
+                        calls.Add(map.UpdateAsync(key, old => old + 1).AsTask());
+                    }
+
+                    calls.Add(client.AddAsync(name + "/sum", 1).AsTask());
+                    calls.Add(client.CommitAsync(t => t.Put(map, 200, 1).Delete(map, -1)).AsTask());
+                    calls.Add(client.CommitAsync(async t => await t.Query(byValue.EqualTo(7)).CountAsync()).AsTask());
+                    calls.Add(byValue.All().PageAsync(10).AsTask());
+                    calls.Add(client.PutAsync(name + "/brief", 1, TimeSpan.FromHours(1)).AsTask());
+                    calls.Add(FirstAsync(client.WatchAsync(name + "/watched"), 1));
+                    calls.Add(client.PutAsync(name + "/watched", 1).AsTask());
+                })
+                .WaitAsync(Wait.Timeout);
+            Assert.That(calls.Where(call => call.IsCompleted), Is.Empty);
+        }
+        finally
+        {
+            responds.SetResult();
+        }
+
+        await Task.WhenAll(calls).WaitAsync(Wait.Timeout);
+        Assert.That(await byValue.EqualTo(1).CountAsync(), Is.EqualTo(201));
+        Assert.That(await map.GetRecordAsync(-1), Is.Null);
+    }
+
+    [Test]
+    public async Task A_page_takes_one_round_trip_and_by_an_index_two()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> map = client.Map<int, int>(name + "/pages");
+        LoomIndex<int, int, int> backwards = map.AddIndex("backwards", value => -value);
+        await map.PutAsync(0, 0);
+        await Task.WhenAll(Enumerable.Range(1, 119).Select(key => map.PutAsync(key, key).AsTask()));
+
+        int before = server.Calls;
+        LoomPage<int, int> first = await backwards.All().PageAsync(50);
+        LoomPage<int, int> second = await backwards.All().PageAsync(50, first.Next);
+        Assert.That(server.Calls - before, Is.EqualTo(4));
+        Assert.That(
+            first.Records.Concat(second.Records).Select(record => record.Key),
+            Is.EqualTo(Enumerable.Range(20, 100).Reverse())
+        );
+
+        before = server.Calls;
+        Assert.That((await map.All().PageAsync(50)).Records, Has.Count.EqualTo(50));
+        Assert.That(server.Calls - before, Is.EqualTo(1));
+    }
+
+    [Test]
+    public async Task A_page_is_whole_also_if_the_server_takes_few_operations_in_a_request()
+    {
+        await using TestServer server = await new TestServer("Loom:MaxTransactionOperations=16").StartAsync();
+        await using LoomClient client = server.Connect();
+        LoomMap<int, int> map = client.Map<int, int>(name);
+        LoomIndex<int, int, int> byValue = map.AddIndex("value", value => value);
+        for (int key = 0; key < 40; key++)
+        {
+            await map.PutAsync(key, key);
+        }
+
+        Assert.That(
+            (await byValue.All().PageAsync(50)).Records.Select(record => record.Key),
+            Is.EqualTo(Enumerable.Range(0, 40))
+        );
+    }
+
+    [Test]
+    public async Task Puts_with_a_time_to_live_take_one_call_each_and_share_their_lease()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        await client.PutAsync(name + "/session", "open");
+
+        int before = server.Calls;
+        for (int i = 0; i < 200; i++)
+        {
+            await client.PutAsync($"{name}/ttl/{i}", i, TimeSpan.FromHours(1));
+        }
+
+        Assert.That(server.Calls - before, Is.EqualTo(201));
+    }
+
+    [Test]
+    public async Task A_read_that_would_block_is_refused_and_its_advice_works()
+    {
+        await using LoomClient client = SharedCluster.Follower.Connect();
+        LoomMap<string, int> map = client.Map<string, int>(name + "/refused");
+        await map.PutAsync("n", 1);
+
+        Assert.That(() => map.Get("n"), Throws.InvalidOperationException.With.Message.Contains("GetAsync"));
+        Assert.That(await map.GetAsync("n"), Is.EqualTo(1));
+    }
+}

@@ -1,0 +1,194 @@
+using System.Threading.Channels;
+using Loom.Store;
+using Loom.TestSupport;
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using static Loom.Client.Tests.Support.Steps;
+
+namespace Loom.Client.Tests.Contract;
+
+/// <summary>Goal: what is built on the store works on each kind of store, also where each write is repeated.</summary>
+[TestFixture(StoreKind.ClientWithLosses)]
+internal sealed class LayerContractTests(StoreKind kind) : ContractFixture(kind)
+{
+    [Test]
+    public async Task Concurrent_updates_of_a_record_lose_nothing()
+    {
+        await Store.PutAsync(Prefix + "order", new Order("ann", 0), TimeSpan.FromHours(1));
+
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 5)
+                .Select(async _ =>
+                {
+                    await Store.UpdateAsync<Order>(Prefix + "order", old => old! with { Total = old.Total + 1 });
+                    await Store.AddAsync(Prefix + "visits", 2);
+                })
+        );
+
+        Assert.That(await Store.GetAsync<Order>(Prefix + "order"), Is.EqualTo(new Order("ann", 5)));
+        Assert.That(await Store.GetAsync<long>(Prefix + "visits"), Is.EqualTo(10));
+        Assert.That((await Store.GetAsync(Key("order")))!.Lease, Is.Not.Zero);
+        long first = await Store.NextIdAsync(Prefix + "ids");
+        Assert.That(await Store.NextIdAsync(Prefix + "ids"), Is.GreaterThan(first));
+    }
+
+    [Test]
+    public async Task A_map_keeps_its_indexes_and_is_queried_and_watched()
+    {
+        LoomMap<long, Order> orders = new(Store, Prefix + "orders");
+        LoomIndex<string, long, Order> byCustomer = orders.AddIndex("customer", order => order.Customer, unique: true);
+        Revision first = await orders.PutAsync(1, new Order("ann", 3));
+        await orders.PutAsync(2, new Order("bob", 4));
+
+        await RefusedAsync(LoomErrorCode.UniqueViolation, async () => await orders.PutAsync(3, new Order("ann", 5)));
+        await orders.UpdateAsync(1, old => old! with { Customer = "cay" });
+
+        Assert.That(await orders.PutIfUnchangedAsync(1, new Order("dan", 0), first), Is.Null);
+        Assert.That(await byCustomer.EqualTo("ann").CountAsync(), Is.Zero);
+        Assert.That((await byCustomer.EqualTo("cay").FirstAsync())!.Key, Is.EqualTo(1));
+        Assert.That(await orders.All().SumAsync(order => order.Total), Is.EqualTo(7));
+        Assert.That(await orders.GetAsync(2), Is.EqualTo(new Order("bob", 4)));
+        Assert.That(
+            (await FirstAsync(orders.WatchAsync(first), 3)).Select(change => change.Value!.Customer),
+            Is.EqualTo(["ann", "bob", "cay"])
+        );
+    }
+
+    [Test]
+    public async Task A_map_is_read_although_it_is_larger_than_one_step_of_a_scan()
+    {
+        LoomMap<int, byte[]> blobs = new(Store, Prefix + "blobs");
+        await Task.WhenAll(Enumerable.Range(0, 13).Select(async i => await blobs.PutAsync(i, new byte[700_000])));
+
+        Assert.That(
+            await blobs.All().ReadAsync().Select(record => record.Value.Length).ToListAsync(),
+            Has.Count.EqualTo(13).And.All.EqualTo(700_000)
+        );
+    }
+
+    [Test]
+    public async Task A_commit_runs_again_when_a_key_that_it_has_read_changes()
+    {
+        await Store.PutAsync(Prefix + "stock", 1);
+        TaskCompletionSource read = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        ValueTask<TransactionResult> commit = Store.CommitAsync(async t =>
+        {
+            // A plain read is a part of the transaction too.
+            int stock = await Store.GetAsync<int>(Prefix + "stock");
+            read.TrySetResult();
+            await changed.Task;
+            t.Put(Prefix + "copy", stock);
+        });
+
+        await read.Task;
+        await Store.PutAsync(Key("stock"), Bytes("2"));
+        changed.SetResult();
+        await commit;
+
+        Assert.That(await ShowAllAsync(), Is.EqualTo("copy=2 stock=2"));
+    }
+
+    [Test]
+    public async Task A_lock_has_one_holder_and_a_former_holder_cannot_write()
+    {
+        LoomLock door = new(Store, Prefix + "door", new LoomLockOptions { TimeToLive = TimeSpan.FromHours(1) });
+        await using LockHandle first = await door.AcquireAsync();
+        await first.Store.PutAsync(Prefix + "by", "first");
+        Assert.That(await door.TryAcquireAsync(TimeSpan.Zero), Is.Null);
+        Task<LockHandle> waiting = door.AcquireAsync().AsTask();
+
+        await Store.Leases.RevokeAsync(first.Lease);
+
+        await using LockHandle second = await waiting.WaitAsync(Wait.Timeout);
+        await Assert.ThatAsync(
+            async () => await first.Store.PutAsync(Prefix + "by", "late"),
+            Throws.InstanceOf<FenceLostException>()
+        );
+        await Wait.UntilAsync(() => first.Lost.IsCancellationRequested);
+        Assert.That(second.Token, Is.GreaterThan(first.Token));
+        Assert.That(await Store.GetAsync<string>(Prefix + "by"), Is.EqualTo("first"));
+    }
+
+    [Test]
+    public async Task Jobs_are_enqueued_with_a_write_and_each_is_completed_once()
+    {
+        LoomJobs queue = new(Store, Prefix.TrimEnd('/'));
+        await Store.CommitAsync(t =>
+            queue.Enqueue(t.Put(Prefix + "sum", 0), new Order("ann", 1), new JobOptions { Key = "1" })
+        );
+        Assert.That((await queue.EnqueueAsync(new Order("bob", 2), new JobOptions { Key = "2" })).WasAdded, Is.True);
+        Assert.That((await queue.EnqueueAsync(new Order("bob", 4), new JobOptions { Key = "2" })).WasAdded, Is.False);
+
+        using IHost host = await StartHostAsync(
+            (loom, builder) =>
+            {
+                builder.Services.AddSingleton(Prefix);
+                loom.AddJobHandler<Adder>(queue.Name);
+            }
+        );
+        JobDetails?[] ended = await Task.WhenAll(queue.WaitAsync("1").AsTask(), queue.WaitAsync("2").AsTask())
+            .WaitAsync(Wait.Timeout);
+        await host.StopAsync();
+
+        Assert.That(ended.Select(job => job!.Info.State), Is.All.EqualTo(JobState.Done));
+        Assert.That(await ShowAllAsync(), Is.EqualTo("sum=3"));
+    }
+
+    [Test]
+    public async Task A_host_has_its_cache_its_configuration_and_its_leader_service()
+    {
+        await Store.PutAsync(Prefix + "config/Colour", "red");
+        Channel<LockHandle> leads = Channel.CreateUnbounded<LockHandle>();
+        Func<string?> colour = null!;
+        using IHost host = await StartHostAsync(
+            (loom, builder) =>
+            {
+                builder.Services.AddSingleton(leads.Writer);
+                loom.AddDistributedCache(Prefix + "cache/")
+                    .AddConfiguration(builder.Configuration, Prefix + "config/")
+                    .AddLeaderService<Leading>(Prefix + "lead");
+                colour = () => builder.Configuration["Colour"];
+            }
+        );
+        IDistributedCache cache = host.Services.GetRequiredService<IDistributedCache>();
+
+        Assert.That(colour(), Is.EqualTo("red"));
+        await Store.PutAsync(Prefix + "config/Colour", "blue");
+        await Wait.UntilAsync(() => colour() == "blue");
+
+        await cache.SetStringAsync(
+            "k",
+            "v",
+            new DistributedCacheEntryOptions { SlidingExpiration = TimeSpan.FromHours(1) }
+        );
+        Assert.That(await cache.GetStringAsync("k"), Is.EqualTo("v"));
+        await cache.RemoveAsync("k");
+        Assert.That(await cache.GetStringAsync("k"), Is.Null);
+
+        Assert.That((await FirstAsync(leads.Reader.ReadAllAsync(), 1))[0].Name, Is.EqualTo(Prefix + "lead"));
+        await host.StopAsync();
+    }
+
+    internal sealed record Order(string Customer, int Total);
+
+    internal sealed class Adder(string prefix) : IJobHandler<Order>
+    {
+        public async Task RunAsync(Order payload, JobClaim job, CancellationToken cancellationToken) =>
+            await job.CompleteAsync(
+                async t => await t.UpdateAsync<int>(prefix + "sum", sum => sum + payload.Total),
+                cancellationToken
+            );
+    }
+
+    internal sealed class Leading(ChannelWriter<LockHandle> leads) : ILeaderService
+    {
+        public async Task RunAsync(LockHandle lead, CancellationToken cancellationToken)
+        {
+            await leads.WriteAsync(lead, cancellationToken);
+            await Task.Delay(Timeout.Infinite, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,31 @@
+using Loom.Client.Tests.Support;
+using Loom.Store;
+using Loom.TestSupport;
+using static Loom.Client.Tests.Support.Steps;
+
+namespace Loom.Client.Tests;
+
+/// <summary>
+/// Goal: a write that may have been applied never fails with the code of a refusal. Callers act on such a code, as the
+/// docstrings tell them to. Method: the server drops the response, and then refuses the repeat.
+/// </summary>
+[Category(Tier.Slow)]
+internal sealed class DoubtTests
+{
+    [Test]
+    public async Task A_job_that_was_cancelled_just_before_the_store_was_full_is_not_called_unchanged()
+    {
+        await using TestServer server = await new TestServer().StartAsync();
+        await using LoomClient client = server.Connect();
+        LoomJobs jobs = new(client, "mail");
+        string id = (await jobs.EnqueueAsync(Bytes("welcome"))).Id;
+        server.BeforeLoss = async () => await server.Store.Maintenance.RaiseAlarmAsync(AlarmKind.NoSpace, server.Id);
+
+        await Assert.ThatAsync(
+            async () => await jobs.CancelAsync(id),
+            Fails<OutcomeUnknownException>(LoomErrorCode.DeadlineExceeded, WriteOutcome.Unknown)
+                .And.InnerException.Property(nameof(LoomException.Code))
+                .EqualTo(LoomErrorCode.NoSpace)
+        );
+    }
+}

@@ -1,0 +1,66 @@
+using System.Text.Json;
+using Loom.Store;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Loom.Client.Tests;
+
+/// <summary>Goal: what a new user types with one <c>using</c> compiles and works.</summary>
+internal sealed class FirstGuessTests
+{
+    [TestCase(true)]
+    [TestCase(false)]
+    public async Task A_host_has_one_check_of_its_client_in_whichever_order_they_are_added(bool isCheckFirst)
+    {
+        ServiceCollection services = new();
+        services.AddLogging();
+        Action[] steps =
+        [
+            () => services.AddHealthChecks().AddLoom(),
+            () => services.AddLoomClient(SharedCluster.Follower.Endpoint),
+        ];
+        Array.ForEach(isCheckFirst ? steps : [steps[1], steps[0]], step => step());
+        await using ServiceProvider provider = services.BuildServiceProvider();
+
+        HealthReport report = await provider.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+
+        Assert.That(
+            report.Entries.Select(check => $"{check.Key} {check.Value.Status}"),
+            Is.EqualTo(new[] { "loom-ready Healthy" })
+        );
+    }
+
+    [Test]
+    public async Task The_JSON_options_of_a_store_count_for_keys_maps_transactions_and_jobs()
+    {
+        string name = Guid.NewGuid().ToString("N");
+        await using LoomClient store = SharedCluster.Follower.Connect(options =>
+            options.JsonOptions = JsonSerializerOptions.Web
+        );
+        Item pear = new("pear");
+        LoomJobs jobs = store.Jobs(name);
+
+        await store.PutAsync(name + "/key", pear);
+        await store.Map<string, Item>(name).PutAsync("map", pear);
+        await store.CommitAsync(t => t.Put(name + "/transaction", pear));
+        JobDetails job = (await jobs.GetAsync((await jobs.EnqueueAsync(pear)).Id))!;
+
+        IEnumerable<ReadOnlyMemory<byte>> stored = (await store.RangeAsync(KeyRange.Prefix(name)))
+            .Pairs.Select(pair => pair.Value)
+            .Append(job.Payload);
+        Assert.That(stored.Select(Support.Steps.Text), Is.EqualTo(Enumerable.Repeat("""{"name":"pear"}""", 4)));
+        Assert.That(job.GetPayload<Item>(), Is.EqualTo(pear));
+
+        JobGraph other = new();
+        other.Add("step", pear);
+        await Assert.ThatAsync(
+            async () => await jobs.EnqueueAsync(other),
+            Throws.ArgumentException.With.Message.Contains("new JobGraph(store.JsonOptions)")
+        );
+        JobGraph same = new(store.JsonOptions);
+        same.Add("step", pear);
+        Assert.That((await jobs.EnqueueAsync(same)).WasAdded, Is.True);
+    }
+
+    private sealed record Item(string Name);
+}

@@ -1,0 +1,154 @@
+using Loom.Client.Tests.Support;
+using Loom.Store;
+using static Loom.Client.Tests.Support.Steps;
+
+namespace Loom.Client.Tests;
+
+/// <summary>Goal: a client has the rights of its user, and no more. Method: ann may use ann/, and root has set that up through a client.</summary>
+internal sealed class RightsTests
+{
+    private static readonly Permission OfAnn = new(PermissionKind.ReadWrite, KeyRange.Prefix("ann/"));
+
+    private TestServer server = null!;
+    private LoomClient root = null!;
+
+    [OneTimeSetUp]
+    public async Task StartAsync()
+    {
+        server = await new TestServer().StartAsync();
+        root = As("root");
+        await root.PutAsync("secret", "s");
+        await root.Auth.AddUserAsync("root", "pw");
+        await root.Auth.GrantRoleAsync("root", "root");
+        await root.Auth.AddRoleAsync("own");
+        await root.Auth.GrantPermissionAsync("own", OfAnn);
+        await AddUserAsync("ann");
+        await root.Auth.EnableAsync();
+    }
+
+    [OneTimeTearDown]
+    public async Task StopAsync()
+    {
+        await root.DisposeAsync();
+        await server.DisposeAsync();
+    }
+
+    [Test]
+    public async Task A_user_reaches_only_the_keys_of_its_roles()
+    {
+        await using LoomClient ann = As("ann");
+        long lease = (await root.Leases.GrantAsync(TimeSpan.FromHours(1))).Id;
+        await root.PutAsync("leased", "s", lease);
+
+        Revision at = await ann.PutAsync("ann/a", "1");
+        Assert.That(await ann.AddAsync("ann/count", 1), Is.EqualTo(1));
+        Func<Task>[] forbidden =
+        [
+            .. CallsOn(ann),
+            async () => await ann.CommitAsync(t => t.When(Conditions.Value("secret") == "s").Put("ann/b", "1")),
+            async () => await ann.CommitAsync(t => t.Put("ann/b", "1").Get("secret")),
+            async () => await ann.Leases.RevokeAsync(lease),
+            async () => await ann.Leases.TimeToLiveAsync(lease, keys: true),
+            async () => await ann.Auth.GrantRoleAsync("ann", "root"),
+            async () => await ann.Auth.RequireRootAsync(),
+            async () => await ann.CompactAsync(at),
+        ];
+        foreach (Func<Task> call in forbidden)
+        {
+            await RefusedAsync(LoomErrorCode.PermissionDenied, call);
+        }
+
+        Assert.That(await ann.Auth.RequireUserAsync(), Is.EqualTo("ann"));
+        Assert.That((await root.Auth.GetRoleAsync("own")).Permissions, Is.EqualTo([OfAnn]));
+    }
+
+    [Test]
+    public async Task A_caller_that_is_not_known_gets_nothing()
+    {
+        await using LoomClient anonymous = server.Connect();
+        await using LoomClient guessing = server.Connect(options =>
+            (options.User, options.Password) = ("ann", "wrong")
+        );
+        (ILoomStore, LoomErrorCode)[] callers =
+        [
+            (anonymous, LoomErrorCode.AuthenticationRequired),
+            (guessing, LoomErrorCode.AuthenticationFailed),
+            (root.As(LoomIdentity.Anonymous), LoomErrorCode.InvalidToken),
+        ];
+
+        foreach ((ILoomStore store, LoomErrorCode code) in callers)
+        {
+            foreach (Func<Task> call in CallsOn(store))
+            {
+                await RefusedAsync(code, call);
+            }
+
+            await RefusedAsync(code, async () => await store.GetInfoAsync());
+            await RefusedAsync(code, async () => await store.ReadBarrierAsync());
+        }
+    }
+
+    [Test]
+    public async Task A_view_has_the_rights_of_its_token_although_it_shares_the_session_of_root()
+    {
+        ILoomStore ann = root.As(LoomIdentity.OfToken((await root.Auth.AuthenticateAsync("ann", "pw")).Text));
+
+        await ann.PutAsync("ann/view", "1");
+
+        await RefusedAsync(LoomErrorCode.PermissionDenied, async () => await ann.PutAsync("secret", "x"));
+        Assert.That(() => root.As(LoomIdentity.OfUser("ann")), Throws.ArgumentException);
+    }
+
+    [Test]
+    public async Task A_user_that_loses_its_role_gets_neither_a_kept_result_nor_further_events()
+    {
+        await AddUserAsync("bob");
+        await using LoomClient bob = As("bob");
+        Revision at = await bob.PutAsync("ann/bob", "1");
+        await using IAsyncEnumerator<WatchBatch> watch = bob.WatchAsync("ann/bob", at).GetAsyncEnumerator();
+        await watch.MoveNextAsync();
+        server.BeforeLoss = async () => await server.Store.Auth.RevokeRoleAsync("bob", "own");
+
+        await Assert.ThatAsync(
+            async () => await bob.PutAsync("ann/lost", "2"),
+            Fails<OutcomeUnknownException>(LoomErrorCode.DeadlineExceeded, WriteOutcome.Unknown)
+                .And.InnerException.Property(nameof(LoomException.Code))
+                .EqualTo(LoomErrorCode.PermissionDenied)
+        );
+
+        server.BeforeLoss = null;
+        await root.PutAsync("ann/bob", "3");
+        await RefusedAsync(LoomErrorCode.PermissionDenied, async () => await watch.MoveNextAsync());
+    }
+
+    [Test]
+    public async Task A_client_logs_in_again_when_its_token_has_ended()
+    {
+        await AddUserAsync("cay");
+        await using LoomClient cay = As("cay");
+        await cay.PutAsync("ann/cay", "1");
+
+        await root.Auth.ChangePasswordAsync("cay", "pw");
+
+        await cay.PutAsync("ann/cay", "2");
+        Assert.That((await cay.GetAsync("ann/cay"))!.Version, Is.EqualTo(2));
+    }
+
+    private static Func<Task>[] CallsOn(ILoomStore store) =>
+        [
+            async () => await store.GetAsync("secret"),
+            async () => await store.GetAsync("secret", ReadConsistency.Local),
+            async () => await store.PutAsync("secret", "x"),
+            async () => await store.DeleteAsync("secret"),
+            async () => await store.CommitAsync(t => t.Get("secret")),
+            () => FirstAsync(store.WatchAsync("secret", new Revision(1)), 1),
+        ];
+
+    private LoomClient As(string user) => server.Connect(options => (options.User, options.Password) = (user, "pw"));
+
+    private async Task AddUserAsync(string name)
+    {
+        await root.Auth.AddUserAsync(name, "pw");
+        await root.Auth.GrantRoleAsync(name, "own");
+    }
+}

@@ -1,0 +1,100 @@
+using System.Collections.Concurrent;
+using Loom.Raft;
+using Loom.Store;
+using Loom.TestNodes;
+using Loom.TestSupport;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Loom.Client.Tests.Support;
+
+/// <summary>A replica with a client port, in this process. A test can make it lose responses.</summary>
+internal sealed class TestServer : IAsyncDisposable
+{
+    private readonly ConcurrentDictionary<string, bool> writes = new(StringComparer.Ordinal);
+    private readonly WebMember member;
+    private int calls;
+
+    /// <param name="settings">As for <see cref="WebMember"/>.</param>
+    public TestServer(params string[] settings)
+    {
+        // A busy machine must not cause an election under a call that is not repeated.
+        member = new WebMember(["Loom:ElectionTimeout=5s", "Loom:PasswordCost=4", .. settings]);
+        member.AddLoom().AddClientEndpoint();
+        member.App.Use(ServeAsync);
+        member.App.MapLoom();
+    }
+
+    /// <summary>If set, each write is applied, then this runs, and then the response is dropped. A repeat gets its response.</summary>
+    public Func<Task>? BeforeLoss { get; set; }
+
+    /// <summary>Reads and writes wait for this before they are served.</summary>
+    public Task Gate { get; set; } = Task.CompletedTask;
+
+    /// <summary>The calls of clients so far, without their pings.</summary>
+    public int Calls => Volatile.Read(ref calls);
+
+    public ILoomReplica Store => member.Store;
+
+    public MemberId Id => Store.Status.Raft.MemberId;
+
+    public string Endpoint => member.ClientAddress;
+
+    /// <summary>Returns when it serves linearizable reads.</summary>
+    public async Task<TestServer> StartAsync()
+    {
+        await member.App.StartAsync();
+        await Wait.UntilAsync(
+            () => member.AskAsync(member.Client + "/readyz"),
+            response => response.Status == System.Net.HttpStatusCode.OK
+        );
+        return this;
+    }
+
+    /// <summary>The options of a client that calls only this server.</summary>
+    public void Configure(LoomClientOptions options) =>
+        (options.Endpoints, options.FollowMembers, options.RequestTimeout) = ([Endpoint], false, Wait.Timeout);
+
+    public LoomClient Connect(Action<LoomClientOptions>? change = null)
+    {
+        LoomClientOptions options = new();
+        Configure(options);
+        change?.Invoke(options);
+        return new LoomClient(options);
+    }
+
+    public ValueTask DisposeAsync() => member.DisposeAsync();
+
+    private async Task ServeAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.Request.Path.StartsWithSegments("/loom.v1.Data", out PathString method) && method != "/Hello")
+        {
+            Interlocked.Increment(ref calls);
+            await Gate;
+        }
+
+        if (
+            BeforeLoss is not { } beforeLoss
+            || context.Request.Path != "/loom.v1.Data/Write"
+            || !await IsFirstAsync(context.Request)
+        )
+        {
+            await next(context);
+            return;
+        }
+
+        context.Response.Body = Stream.Null;
+        await next(context);
+        await beforeLoss();
+        context.Abort();
+    }
+
+    private async Task<bool> IsFirstAsync(HttpRequest request)
+    {
+        MemoryStream body = new();
+        await request.Body.CopyToAsync(body);
+        (body.Position, request.Body) = (0, body);
+        return writes.TryAdd(Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(body.ToArray())), true);
+    }
+}

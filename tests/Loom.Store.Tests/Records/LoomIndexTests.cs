@@ -1,0 +1,241 @@
+using Loom.TestSupport;
+using NUnit.Framework;
+using static Loom.Store.Tests.Records.Shop;
+
+namespace Loom.Store.Tests.Records;
+
+/// <summary>Indexes agree with their records, whatever writes them.</summary>
+internal sealed class LoomIndexTests
+{
+    /// <summary>Random writes of three processes. The history is then checked at every revision.</summary>
+    [Test]
+    public async Task Indexes_agree_with_the_records_at_every_revision()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        await Task.WhenAll(Enumerable.Range(1, 3).Select(seed => Task.Run(() => WriteAtRandomAsync(store, seed))));
+
+        Users users = new(store);
+        Assert.That(store.Status.Revision.Number, Is.GreaterThan(50));
+        for (Revision at = new(1); at <= store.Status.Revision; at = at.Next)
+        {
+            IReadOnlyList<LoomRecord<int, User>> all = (await users.Map.All().At(at).PageAsync(100)).Records;
+            LoomRecord<int, User>[] mailed =
+            [
+                .. all.Where(r => r.Value.Email is not null).OrderBy(r => r.Value.Email, StringComparer.Ordinal),
+            ];
+            Assert.That(
+                (await users.ByAge.All().At(at).PageAsync(100)).Records,
+                Is.EqualTo(all.OrderBy(r => r.Value.Age))
+            );
+            Assert.That((await users.ByEmail.All().At(at).PageAsync(100)).Records, Is.EqualTo(mailed));
+            Assert.That(await users.ByAge.All().At(at).CountAsync(), Is.EqualTo(all.Count));
+            Assert.That(await users.ByEmail.All().At(at).CountAsync(), Is.EqualTo(mailed.Length));
+        }
+
+        for (int key = 0; key < 4; key++)
+        {
+            await users.Map.DeleteAsync(key);
+        }
+
+        Assert.That(store.RawKeys(), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_unique_value_that_is_taken_during_the_write_is_not_taken_twice([Values] bool commits)
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        ILoomReplica slow = BeforeFirstTransaction(store, async () =>
+            await new Users(store).Map.PutAsync(1, new User("a", 1))
+        );
+        LoomMap<int, User> map = new Users(slow).Map;
+        User second = new("a", 2);
+
+        Assert.That(
+            async () =>
+                await (
+                    commits
+                        ? slow.CommitAsync(t => t.Put("other", 1).Put(map, 2, second)).AsTask()
+                        : (Task)map.PutAsync(2, second).AsTask()
+                ),
+            Refused(LoomErrorCode.UniqueViolation).And.Message.Contains("email")
+        );
+        Assert.That(store.Status.Revision.Number, Is.EqualTo(2), "only the winner has written");
+    }
+
+    [Test]
+    public async Task A_commit_is_built_again_when_a_record_changes_and_its_own_conditions_stay_its_own(
+        [Values] bool deduplicates,
+        [Values] bool holds
+    )
+    {
+        await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
+        node.Deduplicates = deduplicates;
+        ILoomReplica slow = BeforeFirstTransaction(store, async () =>
+            await new Users(store).Map.PutAsync(9, new User("old", 1))
+        );
+        Users users = new(slow);
+
+        TransactionResult result = await slow.CommitAsync(async t =>
+        {
+            t.When(holds ? Conditions.Missing("x") : Conditions.Exists("x"));
+            for (int key = 0; key < 10; key++)
+            {
+                t.Put(users.Map, key, new User($"u{key}", 2));
+            }
+
+            await t.UpdateAsync<int>("count", old => old + 1);
+            t.Otherwise().Put(users.Map, 9, new User("otherwise", 2));
+        });
+
+        Assert.That((result.Succeeded, result.Revision.Number), Is.EqualTo((holds, 3)));
+        Assert.That(
+            (store.Get<int>("count"), users.Map.Get(9)!.Email),
+            Is.EqualTo(holds ? (1, "u9") : (0, "otherwise"))
+        );
+        Assert.That(store.RawKeys("users/i/"), Has.Length.EqualTo(holds ? 20 : 2));
+    }
+
+    [Test]
+    public async Task A_commit_that_puts_a_record_and_then_deletes_it_leaves_no_entry_behind()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, User> map = new Users(store).Map;
+        await store.CommitAsync(t => t.Put(map, 1, new User("a", 1)).Delete(map, 1));
+        Assert.That(store.RawKeys(), Is.Empty);
+    }
+
+    [Test]
+    public async Task A_commit_with_a_wrong_read_of_its_own_is_not_repeated()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        RangeQuery future = new(KeyRange.All) { Revision = new Revision(99) };
+        Assert.That(
+            async () =>
+                await store.CommitAsync(async t =>
+                {
+                    await t.UpdateAsync<int>("n", n => n);
+                    t.Range(future);
+                }),
+            Refused(LoomErrorCode.FutureRevision)
+        );
+    }
+
+    [Test]
+    public async Task A_put_with_a_revision_keeps_the_indexes_and_reports_a_changed_record()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        Users users = new(store);
+
+        ValueTask<TransactionResult> InsertAsync(int key, string email) =>
+            store.CommitAsync(t => t.PutIfUnchanged(users.Map, key, new User(email, 1), default));
+        TransactionResult first = await InsertAsync(1, "a");
+        Assert.That(async () => await InsertAsync(2, "a"), Refused(LoomErrorCode.UniqueViolation));
+        Assert.That((await InsertAsync(1, "b")).Succeeded, Is.False);
+        await store.CommitAsync(t => t.PutIfUnchanged(users.Map, 1, new User("c", 1), first.Revision));
+        Assert.That(store.RawKeys("users/i/email/"), Is.EqualTo(new[] { "users/i/email/c\0" }));
+    }
+
+    [Test]
+    public async Task An_update_in_place_moves_the_entry()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        LoomMap<int, string[]> map = new(store, "m");
+        map.AddIndex("first", texts => texts[0], unique: true);
+        await map.PutAsync(1, ["a"]);
+        await map.UpdateAsync(1, old =>
+        {
+            old![0] = "b";
+            return old;
+        });
+        Assert.That(store.RawKeys("m/i/"), Is.EqualTo(new[] { "m/i/first/b\0" }));
+    }
+
+    [Test]
+    public async Task A_rebuild_mends_what_a_writer_without_the_index_has_left()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        Users users = new(store);
+        LoomMap<int, User> older = new(store, "users");
+        await older.PutAsync(1, new User("a", 1));
+        await users.Map.PutAsync(1, new User("a", 1));
+        await users.Map.PutAsync(2, new User("b", 1));
+        await older.PutAsync(1, new User("c", 1));
+        await older.DeleteAsync(2);
+        await older.PutAsync(3, new User("a", 1));
+
+        Assert.That(await users.ByEmail.RebuildAsync(), Is.EqualTo(4));
+        Assert.That(await users.ByEmail.All().KeysAsync(), Is.EqualTo(new[] { 3, 1 }));
+        Assert.That(await users.ByEmail.RebuildAsync(), Is.Zero);
+
+        await older.DropIndexAsync("email");
+        await users.Map.PutAsync(3, new User("a", 1));
+        await older.PutAsync(4, new User("a", 1));
+        Assert.That(async () => await users.ByEmail.RebuildAsync(), Refused(LoomErrorCode.UniqueViolation));
+        await users.Map.DeleteAsync(4);
+        Assert.That(store.RawKeys("users/i/email/a"), Has.Length.EqualTo(1), "the entry of 3 stays");
+        await users.ByEmail.RebuildAsync();
+        Assert.That(await users.ByEmail.EqualTo("a").KeysAsync(), Is.EqualTo(new[] { 3 }));
+    }
+
+    [Test]
+    public async Task A_record_that_cannot_be_read_can_be_replaced()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        Users users = new(store);
+        await users.Map.PutAsync(1, new User("a", 9));
+        await store.PutAsync("users/r/00000000000000000001", "no user");
+        Assert.That(async () => await users.Map.UpdateAsync(1, old => old), Refused(LoomErrorCode.UnreadableRecord));
+        await users.Map.PutAsync(1, new User("a", 1));
+        Assert.That(await users.ByAge.All().KeysAsync(), Is.EqualTo(new[] { 1 }), "a stale entry gives no record");
+    }
+
+    private static async Task WriteAtRandomAsync(ILoomReplica store, int seed)
+    {
+        Random random = new(seed);
+        ILoomReplica process = OtherProcess.Of(store, _ => Thread.Yield());
+        LoomMap<int, User> map = new Users(process).Map;
+        for (int i = 0; i < 50; i++)
+        {
+            int key = random.Next(4);
+            User user = new(
+                random.Next(8) is var n && n < 6 ? $"e{n}" : null,
+                random.Next(-1, 2),
+                new string('x', random.Next(5) == 0 ? 300 : 0)
+            );
+            try
+            {
+                await (
+                    random.Next(5) switch
+                    {
+                        0 => (Task)map.DeleteAsync(key).AsTask(),
+                        1 => map.UpdateAsync(key, old => user with { Age = (old?.Age ?? 0) + 1 }).AsTask(),
+                        2 => process
+                            .CommitAsync(t => t.Put(map, key, user with { Notes = "" }).Delete(map, (key + 1) % 4))
+                            .AsTask(),
+                        _ => map.PutAsync(key, user).AsTask(),
+                    }
+                );
+            }
+            catch (LoomException exception) when (exception.Code is LoomErrorCode.UniqueViolation)
+            {
+                // The email is taken.
+            }
+        }
+    }
+
+    private sealed class Users
+    {
+        public Users(ILoomReplica store)
+        {
+            Map = new LoomMap<int, User>(store, "users");
+            ByEmail = Map.AddIndex("email", user => user.Email, unique: true);
+            ByAge = Map.AddIndex("age", user => user.Age);
+        }
+
+        public LoomMap<int, User> Map { get; }
+
+        public LoomIndex<string, int, User> ByEmail { get; }
+
+        public LoomIndex<int, int, User> ByAge { get; }
+    }
+}

@@ -1,0 +1,133 @@
+using System.Text.Json.Serialization;
+using Loom.TestSupport;
+using NUnit.Framework;
+
+namespace Loom.Store.Tests.Records;
+
+/// <summary>The samples of docs/embed/records.md, compiled and run. The page must hold the very lines between the marks.</summary>
+internal sealed partial class RecordsSampleTests
+{
+    [Test]
+    public async Task The_samples_run()
+    {
+        await using LoomStore store = ImmediateNode.OpenStore();
+        using CancellationTokenSource limit = new(TimeSpan.FromMinutes(1));
+        CancellationToken ct = limit.Token;
+
+        // sample: values
+        await store.PutAsync("stock/apple", new Item("apple", 10), ct);
+        Item? apple = store.Get<Item>("stock/apple"); // this replica, now; null if the key is missing
+
+        await store.UpdateAsync<Item>("stock/apple", old => old! with { Count = old.Count - 1 }, ct);
+        long visits = await store.AddAsync("visits", 1, ct);
+        long id = await store.NextIdAsync("ids/order", ct);
+        await store.PutAsync("session/7", "ann", TimeSpan.FromMinutes(20), ct);
+        // end
+
+        // sample: map
+        LoomMap<long, Order> orders = new(store, "orders");
+        LoomIndex<string, long, Order> byCustomer = orders.AddIndex("customer", order => order.Customer);
+        LoomIndex<string, long, Order> byInvoice = orders.AddIndex("invoice", order => order.Invoice, unique: true);
+
+        Revision at = await orders.PutAsync(id, new Order("ann", 12.50m), ct);
+        await orders.UpdateAsync(id, old => old! with { Invoice = "2026-001" }, ct);
+        LoomRecord<long, Order>? billed = await byInvoice.EqualTo("2026-001").FirstAsync(ct);
+        // end
+
+        // sample: commit
+        LoomJobs shipping = new(store, "shipping");
+        long next = await store.NextIdAsync("ids/order", ct);
+        await store.CommitAsync(
+            async t =>
+            {
+                Item? stock = await t.GetAsync<Item>("stock/apple");
+                long open = await t.Query(byCustomer.EqualTo("ann")).CountAsync(ct);
+                if (stock is not { Count: >= 2 } || open >= 5)
+                {
+                    throw new InvalidOperationException("The order cannot be taken.");
+                }
+
+                t.Put("stock/apple", stock with { Count = stock.Count - 2 });
+                t.Put(orders, next, new Order("ann", 3m));
+                shipping.Enqueue(t, "2 apples"u8.ToArray(), new JobOptions { Key = $"order-{next}" });
+            },
+            ct
+        );
+        // end
+
+        // sample: query
+        LoomPage<long, Order> page = await orders.From(1).PageAsync(limit: 1, cursor: null, ct);
+        LoomPage<long, Order> second = await orders.From(1).PageAsync(limit: 1, page.Next, ct);
+
+        LoomQuery<long, Order> ofAnn = byCustomer.EqualTo("ann").At(await store.ReadBarrierAsync(ct));
+        long count = await ofAnn.CountAsync(ct); // all three at the same revision
+        decimal sum = await ofAnn.SumAsync(order => order.Total, ct);
+        decimal? largest = await ofAnn.MaxAsync(order => order.Total, ct);
+        // end
+
+        // sample: watch
+        await foreach (LoomChange<long, Order> change in orders.WatchAsync(from: at, ct))
+        {
+            Console.WriteLine($"{change.Kind} {change.Key}: {change.Previous?.Value} -> {change.Value}");
+            break; // to go on later, watch from change.ResumeFrom
+        }
+        // end
+
+        // sample: fence
+        await using LockHandle hold = await new LoomLock(store, "billing").AcquireAsync(ct);
+        await hold.Store.AddAsync("invoices", 1, ct);
+        await orders.Under(hold.Store).UpdateAsync(next, old => old! with { Invoice = "2026-002" }, ct);
+        // end
+
+        // sample: serializers
+        LoomMap<Guid, Item> native = new(store, "items", LoomSerializer.Json(AppJson.Default.Item));
+        LoomMap<(string Shop, int Shelf), Item> packed = new(store, "shelves", LoomSerializer.MessagePack<Item>());
+        // end
+
+        await new LoomMap<string, Item>(store, "pantry").PutAsync("eggs", new Item("eggs", 2), ct);
+
+        // sample: version
+        LoomMap<string, Item> pantry = new(store, "pantry");
+        pantry.SetVersion(2, (version, bytes) => FromDozens(LoomSerializer.Json<Item>().Deserialize(bytes)));
+
+        static Item FromDozens(Item old) => old with { Count = 12 * old.Count }; // version 1 counted dozens
+        // end
+
+        Assert.That(pantry.Get("eggs")!.Count, Is.EqualTo(24));
+        Assert.That((apple!.Count, store.Get<Item>("stock/apple")!.Count, visits), Is.EqualTo((10, 7, 1)));
+        Assert.That(await shipping.GetAsync($"order-{next}", ct), Is.Not.Null);
+        Assert.That((billed!.Key, second.Records[0].Key), Is.EqualTo((id, next)));
+        Assert.That((count, sum, largest), Is.EqualTo((2, 15.50m, 12.50m)));
+    }
+
+    [Test]
+    public void The_page_holds_these_very_lines()
+    {
+        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "docs/embed/records.md"));
+        string here = File.ReadAllText(
+            Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/Records/RecordsSampleTests.cs")
+        );
+        string[] samples = page.Split("<!-- sample: ")[1..];
+        Assert.That(samples, Has.Length.EqualTo(page.Split("```csharp").Length - 1).And.Not.Empty);
+        foreach (string sample in samples)
+        {
+            string code = here.Split($"// sample: {sample.Split(' ')[0]}\n")[1].Split("// end\n")[0];
+            Assert.That(
+                EmbeddingSampleTests.Lines(sample.Split("```csharp\n")[1].Split("```")[0]),
+                Is.EqualTo(EmbeddingSampleTests.Lines(code))
+            );
+        }
+    }
+
+    // sample: types
+    public sealed record Item(string Name, int Count);
+
+    public sealed record Order(string Customer, decimal Total, string? Invoice = null);
+
+    // end
+
+    // sample: context
+    [JsonSerializable(typeof(Item))]
+    internal sealed partial class AppJson : JsonSerializerContext;
+    // end
+}
