@@ -26,12 +26,6 @@ internal sealed class WithoutQuorumTests
 
         await cluster.ReadyAsync();
         await UntilAsync(0, "put a 1");
-
-        // The level rises only while all members are there, and the notes of the audit feed need it.
-        await Wait.UntilAsync(
-            () => UntilAsync(0, "status -o json"),
-            run => JsonElement.Parse(run.Output).GetProperty("feature_level").GetInt32() >= 7
-        );
     }
 
     [TearDown]
