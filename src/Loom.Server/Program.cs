@@ -1,5 +1,5 @@
 using Loom.Server.Cli;
-using Loom.Server.Cli.Processes;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Hosting;
 
 namespace Loom.Server;

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Loom.Server.Cli.Client;
-using Loom.Server.Cli.Contexts;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 using Loom.Store.Options;

@@ -1,22 +1,13 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using Loom.Server.Cli.Access;
 using Loom.Server.Cli.Backups;
-using Loom.Server.Cli.Certs;
-using Loom.Server.Cli.Completion;
-using Loom.Server.Cli.Contexts;
-using Loom.Server.Cli.Following;
-using Loom.Server.Cli.Health;
-using Loom.Server.Cli.Investigation;
-using Loom.Server.Cli.Jobs;
-using Loom.Server.Cli.Keys;
-using Loom.Server.Cli.Locking;
-using Loom.Server.Cli.Manual;
-using Loom.Server.Cli.Members;
-using Loom.Server.Cli.Recovery;
-using Loom.Server.Cli.Revisions;
-using Loom.Server.Cli.Upkeep;
+using Loom.Server.Cli.Cluster;
+using Loom.Server.Cli.Data;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Import;
+using Loom.Server.Cli.Security;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Options;
 
@@ -97,12 +88,12 @@ internal static class LoomCommandLine
                     LockCommand.Create(common),
                     JobCommands.Create(common),
                     StatusCommand.Create(common),
-                    Doctor.DoctorCommand.Create(common),
-                    BugReport.DebugCommand.Create(common),
+                    DoctorCommand.Create(common),
+                    DebugCommand.Create(common),
                     MemberCommands.Create(common),
                     ConfigCommands.Create(common),
                     PlanCommand.Create(common),
-                    Importing.ImportCommand.Create(common),
+                    ImportCommand.Create(common),
                     WhyCommand.Create(common),
                     EventsCommand.Create(common),
                     AuditCommand.Create(common, context),

@@ -1,22 +1,10 @@
 using System.Text.Json.Serialization;
-using Loom.Server.Cli.Access;
 using Loom.Server.Cli.Backups;
-using Loom.Server.Cli.BugReport;
-using Loom.Server.Cli.Certs;
-using Loom.Server.Cli.Contexts;
-using Loom.Server.Cli.Doctor;
-using Loom.Server.Cli.Following;
-using Loom.Server.Cli.Health;
-using Loom.Server.Cli.Investigation;
-using Loom.Server.Cli.Jobs;
-using Loom.Server.Cli.Keys;
-using Loom.Server.Cli.Locking;
-using Loom.Server.Cli.Manual;
-using Loom.Server.Cli.Members;
-using Loom.Server.Cli.Output;
-using Loom.Server.Cli.Recovery;
-using Loom.Server.Cli.Revisions;
-using Loom.Server.Cli.Upkeep;
+using Loom.Server.Cli.Cluster;
+using Loom.Server.Cli.Data;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Security;
+using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli;
 
@@ -53,7 +41,7 @@ namespace Loom.Server.Cli;
 [JsonSerializable(typeof(HashListOutput))]
 [JsonSerializable(typeof(HashOutput))]
 [JsonSerializable(typeof(HistoryOutput))]
-[JsonSerializable(typeof(Importing.ImportOutput))]
+[JsonSerializable(typeof(Import.ImportOutput))]
 [JsonSerializable(typeof(JobBytesOutput))]
 [JsonSerializable(typeof(JobChangeOutput))]
 [JsonSerializable(typeof(JobListOutput))]

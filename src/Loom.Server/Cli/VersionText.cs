@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli;

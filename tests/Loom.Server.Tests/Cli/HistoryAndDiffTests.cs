@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Google.Protobuf;
-using Loom.Server.Cli.Revisions;
+using Loom.Server.Cli.Data;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

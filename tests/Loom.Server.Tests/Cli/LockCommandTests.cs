@@ -1,7 +1,7 @@
 using Loom.AspNetCore.Etcd.Tokens;
 using Loom.Server.Cli;
-using Loom.Server.Cli.Locking;
-using Loom.Server.Cli.Processes;
+using Loom.Server.Cli.Data;
+using Loom.Server.Cli.Shell;
 using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -1,6 +1,6 @@
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
-using Loom.Server.Cli.Health;
+using Loom.Server.Cli.Diagnosis;
 
 namespace Loom.Server.Tests.Cli;
 

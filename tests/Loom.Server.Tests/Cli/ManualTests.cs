@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.Server.Cli.Manual;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Configuration;
 using Loom.Server.Errors;
 

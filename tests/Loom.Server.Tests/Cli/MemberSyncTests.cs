@@ -1,7 +1,7 @@
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
 using Loom.Server.Cli;
-using Loom.Server.Cli.Members;
+using Loom.Server.Cli.Cluster;
 
 namespace Loom.Server.Tests.Cli;
 

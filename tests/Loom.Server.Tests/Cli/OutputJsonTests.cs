@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
-using Loom.Server.Cli.Health;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Tests.Cli;
 

@@ -1,5 +1,5 @@
 using Loom.AspNetCore.Admin.Protos;
-using Loom.Server.Cli.Health;
+using Loom.Server.Cli.Diagnosis;
 
 namespace Loom.Server.Tests.Cli;
 

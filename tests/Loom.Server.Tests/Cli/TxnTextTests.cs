@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
-using Loom.Server.Cli.Keys;
+using Loom.Server.Cli.Data;
 
 namespace Loom.Server.Tests.Cli;
 

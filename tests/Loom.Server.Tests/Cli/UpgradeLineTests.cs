@@ -1,6 +1,6 @@
 using System.Globalization;
 using Loom.AspNetCore.Admin.Protos;
-using Loom.Server.Cli.Health;
+using Loom.Server.Cli.Diagnosis;
 
 namespace Loom.Server.Tests.Cli;
 

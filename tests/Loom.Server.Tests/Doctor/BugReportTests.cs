@@ -5,7 +5,7 @@ using System.Text;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
 using Loom.Server.Certificates;
-using Loom.Server.Cli.BugReport;
+using Loom.Server.Cli.Diagnosis;
 using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Doctor;
-using Loom.Server.Cli.Doctor;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Shell;
 using Loom.Store.Inspection;
 using Loom.TestNodes;
 using Loom.TestSupport;

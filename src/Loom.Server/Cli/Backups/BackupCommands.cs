@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store;
 

@@ -19,7 +19,7 @@ internal sealed class BackupKeyOption
     /// <summary>Null: neither the option nor its variable is given. An empty option is refused: a variable that is not set must not switch encryption off.</summary>
     public string? Path(ParseResult parsed, CommandSession session) =>
         parsed.GetValue(option) is var path and not ""
-            ? path ?? Contexts.ContextChoice.Text(session.Context.Environment[Variable])
+            ? path ?? Shell.ContextChoice.Text(session.Context.Environment[Variable])
             : throw CommandException.Usage("--backup-key-file is empty", "name a key file");
 
     /// <summary>Null: the option is not given. Call it inside <see cref="LocalFiles"/>, which explains its failures.</summary>

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Shell;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;

@@ -1,4 +1,4 @@
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Shell;
 using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;

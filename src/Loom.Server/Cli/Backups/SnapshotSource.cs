@@ -2,7 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft.Platform;
-using Loom.Server.Cli.Output;
+using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store;
 

@@ -113,7 +113,9 @@ internal sealed class NodeClient : IDisposable
         }
 
         using NodeClient anonymous = new(Endpoints, Tls, null, timeout, stop);
-        await anonymous.ReadAsync((invoker, call) => new Cluster.ClusterClient(invoker).MemberListAsync(new(), call));
+        await anonymous.ReadAsync(
+            (invoker, call) => new AspNetCore.Etcd.Protos.Cluster.ClusterClient(invoker).MemberListAsync(new(), call)
+        );
         return anonymous.LastEndpoint!;
     }
 

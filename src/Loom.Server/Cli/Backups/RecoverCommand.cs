@@ -1,0 +1,175 @@
+using System.CommandLine;
+using Loom.Raft;
+using Loom.Server.Cli.Cluster;
+using Loom.Server.Errors;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary>
+/// <c>loom recover</c>: when no quorum is left, says which of the surviving data directories holds most, and makes a new
+/// cluster of it when it is asked to. It changes none of these directories.
+/// </summary>
+internal sealed class RecoverCommand
+{
+    private readonly Argument<string[]> sources = new("source")
+    {
+        Arity = ArgumentArity.OneOrMore,
+        Description =
+            "data directories of stopped members, and reports of those on other machines (loom recover DIR -o json > FILE)",
+    };
+    private readonly MemberOptions member = new();
+    private readonly Option<string?> backup = new("--backup")
+    {
+        HelpName = "file",
+        Description =
+            "where to write the backup of the state, from which further members are restored [DATA-DIR.backup]",
+    };
+    private readonly Option<long> bump = new("--bump-revision")
+    {
+        DefaultValueFactory = _ => LoomBackup.DefaultRevisionBump,
+        Description = "raise the revision by this much, and count all older ones as compacted",
+    };
+    private readonly Option<string?> acceptRisk = new("--accept-risk")
+    {
+        HelpName = "reason",
+        Description = "use a damaged or outdated directory if it holds most, or begin anew although a quorum is left",
+    };
+    private readonly Option<string?> lost = new("--lost")
+    {
+        HelpName = "names",
+        Description = "members that are lost for good, so that nothing can say what they held: a,c",
+    };
+    private readonly Option<bool> dryRun = new("--dry-run")
+    {
+        Description = "check the directories and the options, say what would be done, and do nothing",
+    };
+
+    private RecoverCommand() { }
+
+    public static Command Create(CommandLineOptions common)
+    {
+        RecoverCommand recover = new();
+        Command command = new(
+            "recover",
+            "When a majority of the voters is lost for good: say which surviving data directory holds most; with --data-dir, make a new cluster of it"
+        );
+        command.Arguments.Add(recover.sources);
+        recover.member.AddTo(command);
+        command.AddOptions(recover.lost, recover.backup, recover.bump, recover.acceptRisk, recover.dryRun);
+        return common.SetAction(command, recover.RunAsync);
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CommandSession session)
+    {
+        string[] paths = parsed.GetValue(sources)!;
+        string[] directories = [.. paths.Where(Directory.Exists)];
+        List<LoomSurvivor> examined = await LocalFiles.RunAsync(() =>
+            Read(directories, paths.Except(directories), session.CancellationToken)
+        );
+        string[] gone = parsed
+            .GetValue(lost)
+            ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            ?? [];
+        LoomRecoveryPlan plan = await LocalFiles.RunAsync(() =>
+            LoomRecoveryPlan.Of(examined, gone, parsed.GetValue(acceptRisk))
+        );
+        List<LoomSurvivor> survivors = [.. plan.Survivors];
+        RecoverSteps steps = new(
+            survivors,
+            plan,
+            paths,
+            gone,
+            parsed.GetValue(acceptRisk),
+            IsLocal: plan.Best is { } best && survivors.IndexOf(best) < directories.Length
+        );
+        if (member.Given(parsed, "data-dir") is not { } target)
+        {
+            RecoverText.Write(session.Data, survivors, plan);
+            session.Note($"note: nothing was changed. {steps.Next}");
+            return plan.Best is null ? ExitCode.Failure : ExitCode.Ok;
+        }
+
+        CommandException? refusal = steps.Refusal;
+        bool isDry = parsed.GetValue(dryRun);
+        if (!session.Data.IsJson || isDry || refusal is not null)
+        {
+            RecoverText.Write(session.Data, survivors, plan);
+        }
+
+        if (refusal is not null)
+        {
+            throw refusal;
+        }
+
+        LoomOptions options = member.Read(parsed, Defaults(plan.Best!, member.Given(parsed, "name")));
+        string file = parsed.GetValue(backup) ?? Path.TrimEndingDirectorySeparator(target) + ".backup";
+        if (isDry)
+        {
+            session.Note($"note: dry run, nothing was written. {target} would be made from {plan.Best!.Path}");
+            return ExitCode.Ok;
+        }
+
+        LoomRestoreReport made = await LocalFiles.RunAsync(() =>
+            LoomRecovery.RecoverAsync(plan, file, options, parsed.GetValue(bump), session.CancellationToken)
+        );
+        RecoverText.WriteMade(session.Data, survivors, plan, made);
+        RestoreCommand.NoteSettings(session, made);
+        Advise(session, made, SameFor(parsed, options));
+        return ExitCode.Ok;
+    }
+
+    /// <summary>Those of this machine first: of two that are equal the first one is chosen.</summary>
+    private static List<LoomSurvivor> Read(
+        IEnumerable<string> directories,
+        IEnumerable<string> reports,
+        CancellationToken cancellationToken
+    ) =>
+        [
+            .. directories.Select(path => LoomRecovery.Examine(path, cancellationToken)),
+            .. reports.SelectMany(SurvivorJson.Read),
+        ];
+
+    /// <summary>
+    /// The member as its cluster knew it, alone. So it is served with the options that it always had: old members are
+    /// refused by the id of their cluster.
+    /// </summary>
+    private static Dictionary<string, string> Defaults(LoomSurvivor best, string? name)
+    {
+        name ??= best.Name;
+        Dictionary<string, string> defaults = new(StringComparer.Ordinal) { ["name"] = name };
+        if (best.Token is { } token)
+        {
+            defaults["initial-cluster-token"] = token;
+        }
+
+        if (best.Configuration!.Find(best.Member) is { PeerUrls.Count: > 0 } self)
+        {
+            defaults["initial-cluster"] = RecoverText.ListEntry(name, self with { Role = MemberRole.Voter });
+        }
+
+        return defaults;
+    }
+
+    /// <summary>What every member of the new cluster must be restored with.</summary>
+    private string SameFor(ParseResult parsed, LoomOptions options) =>
+        string.Concat(
+            $" --initial-cluster {member.Given(parsed, "initial-cluster")} --initial-cluster-token {options.ClusterToken}",
+            member.Given(parsed, "placement-goal") is { } goal ? $" --placement-goal {goal}" : "",
+            parsed.GetValue(bump) == LoomBackup.DefaultRevisionBump ? "" : $" --bump-revision {parsed.GetValue(bump)}"
+        );
+
+    private static void Advise(CommandSession session, LoomRestoreReport made, string same)
+    {
+        foreach (Member other in made.Members.Members.Where(one => one.Name != made.Name))
+        {
+            session.Note(
+                $"note: for {other.Name}, copy {made.Backup.Path} to its machine, and run there: loom backup restore {Path.GetFileName(made.Backup.Path)} --data-dir NEW --name {other.Name}{same}"
+            );
+        }
+
+        session.Note(
+            $"note: start {made.Name} as before, but with --data-dir {made.DataDirectory}. Keep all members of the old cluster stopped, and make no second cluster of their directories"
+        );
+    }
+}

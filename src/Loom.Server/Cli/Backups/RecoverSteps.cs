@@ -1,0 +1,86 @@
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary>
+/// What an operator has to do before a new cluster may begin (<see cref="LoomRecoveryPlan.Obstacle"/>).
+/// </summary>
+/// <param name="Survivors">What was examined.</param>
+/// <param name="Plan">What follows from it.</param>
+/// <param name="Paths">The directories and reports as they were given.</param>
+/// <param name="Lost">Names of the members that are lost for good.</param>
+/// <param name="AcceptedRisk">Why a damaged directory may do; null: it may not.</param>
+/// <param name="IsLocal">The best directory is on this machine.</param>
+internal sealed record RecoverSteps(
+    IReadOnlyList<LoomSurvivor> Survivors,
+    LoomRecoveryPlan Plan,
+    string[] Paths,
+    string[] Lost,
+    string? AcceptedRisk,
+    bool IsLocal
+)
+{
+    private const string Accept = "accept a damaged directory with --accept-risk REASON";
+
+    /// <summary>What to do next.</summary>
+    public string Next =>
+        Plan.Obstacle switch
+        {
+            LoomRecoveryObstacle.NoDirectory => $"Restore a backup, or {Accept}",
+            _ when Plan.HasQuorum => "Next, start these members",
+            LoomRecoveryObstacle.OpenVoters => $"{Unseen}. Next, {Look}",
+            _ when IsLocal => $"Next: loom recover {string.Join(' ', Paths)}{Given} --data-dir NEW",
+            _ => $"Next, {There}",
+        };
+
+    /// <summary>Members of which there is a directory that is not in order.</summary>
+    private string[] Damaged => [.. Plan.Open.Except(Plan.NotExamined)];
+
+    private string[] Unknown => [.. Plan.Open.Intersect(Plan.NotExamined)];
+
+    private string Unseen =>
+        Unknown.Length > 0
+            ? $"nothing is known of {RecoverText.Join(Unknown, "")}, which may hold more"
+            : $"the data of {RecoverText.Join(Damaged, "")} is not in order, and may hold more";
+
+    private string Look =>
+        (
+            Unknown.Length > 0
+                ? "run on the machine of each: loom recover DIR -o json > FILE, and name these files here too"
+                : Accept
+        ) + $". Name those that are lost for good: --lost {string.Join(',', Lost.Union(Plan.Open))}";
+
+    /// <summary>What has been said already, and must be said again.</summary>
+    private string Given =>
+        (Lost.Length == 0 ? "" : $" --lost {string.Join(',', Lost)}")
+        + (string.IsNullOrWhiteSpace(AcceptedRisk) ? "" : $" --accept-risk '{AcceptedRisk}'");
+
+    /// <summary>The machine of the best directory needs the reports, too: it knows nothing of the others.</summary>
+    private string There =>
+        $"on {Plan.Best!.Machine}: loom recover {string.Join(' ', Reports.Prepend(Plan.Best.Path))}{Given} --data-dir NEW";
+
+    private IEnumerable<string> Reports =>
+        Paths.Where(path => !Directory.Exists(path)).Select(path => Path.GetFileName(path));
+
+    /// <summary>Why no cluster may begin here; null: it may.</summary>
+    public CommandException? Refusal =>
+        Plan.Obstacle switch
+        {
+            LoomRecoveryObstacle.NoDirectory => Refuse(
+                $"no directory is in order. {Survivors[0].Path}: {Survivors[0].Problem}",
+                $"restore a backup, or {Accept}"
+            ),
+            LoomRecoveryObstacle.QuorumLeft => Refuse(
+                $"{RecoverText.Sound(Survivors)} can go on alone: a quorum of the cluster is left",
+                "start them with their data directories; nothing is lost then"
+            ),
+            LoomRecoveryObstacle.OpenVoters => Refuse(Unseen, Look),
+            _ when !IsLocal => Refuse(
+                $"{Plan.Best!.Path} on {Plan.Best.Machine} holds most, and it is not on this machine",
+                $"run {There}"
+            ),
+            _ => null,
+        };
+
+    private static CommandException Refuse(string problem, string fix) => CommandException.Failure(problem, fix);
+}

@@ -1,0 +1,156 @@
+using System.Globalization;
+using Loom.Raft;
+using Loom.Server.Cli.Shell;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary>
+/// What <c>loom recover</c> says of the surviving directories: for an operator who has to decide, at night, from which
+/// of them to go on.
+/// </summary>
+internal static class RecoverText
+{
+    /// <summary>A copy from its member's last run looks like the directory of a member that was cut off.</summary>
+    private const string NoCopies =
+        "one of these directories is an earlier copy, such as a disk snapshot. Not every copy is noticed: leave it out";
+
+    public static void Write(DataWriter data, IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan)
+    {
+        if (data.IsJson)
+        {
+            data.Json(RecoverOutput.Of(survivors, plan));
+            return;
+        }
+
+        foreach (LoomSurvivor survivor in survivors)
+        {
+            Write(data, survivor);
+        }
+
+        Conclude(data, survivors, plan);
+    }
+
+    /// <summary>What was made, behind the plan that is printed already. In JSON both are one object.</summary>
+    public static void WriteMade(
+        DataWriter data,
+        IReadOnlyList<LoomSurvivor> survivors,
+        LoomRecoveryPlan plan,
+        LoomRestoreReport made
+    )
+    {
+        if (!data.IsJson)
+        {
+            RestoreCommand.Write(data, made, dry: false);
+            return;
+        }
+
+        data.Json(RecoverOutput.Of(survivors, plan), RestoreOutput.Of(made, dry: false));
+    }
+
+    /// <summary>Members of which a directory is there that is in order.</summary>
+    public static string Sound(IEnumerable<LoomSurvivor> survivors) =>
+        Join(
+            survivors.Where(one => one is { HasState: true, Problem: null }).Select(one => one.Name).Distinct(),
+            "no member"
+        );
+
+    private static void Write(DataWriter data, LoomSurvivor survivor)
+    {
+        data.Fact("directory", $"{survivor.Path} on {survivor.Machine}");
+        data.Fact("member", $"{survivor.Name} ({survivor.Member}) of cluster {survivor.ClusterId:x}");
+        if (survivor.HasState)
+        {
+            data.Fact(
+                "log",
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"ends at entry {survivor.LastIndex} of term {survivor.LastTerm}, last written {survivor.Written:yyyy-MM-dd HH:mm:ss} UTC"
+                )
+            );
+            data.Fact("state", $"revision {survivor.Revision}, {survivor.Keys} keys, epoch {survivor.Epoch}");
+        }
+
+        if (survivor.Problem is { } problem)
+        {
+            data.Fact("problem", problem);
+        }
+    }
+
+    private static void Conclude(DataWriter data, IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan)
+    {
+        foreach (LoomSurvivor other in plan.PassedOver)
+        {
+            data.Fact("passed over", $"{other.Path}: it would hold most, but it is damaged or out of date");
+        }
+
+        if (plan.Best is not { } best)
+        {
+            data.Fact("best", "none: no directory is in order");
+            return;
+        }
+
+        data.Fact("best", $"{best.Path} of {best.Name}: its log reaches furthest, as an election would decide");
+        if (plan.HasQuorum)
+        {
+            data.Fact(
+                "quorum",
+                $"{Sound(survivors)} can go on alone. Start them with these directories: nothing is lost"
+            );
+            data.Fact("unless", NoCopies);
+            return;
+        }
+
+        if (plan.NotExamined.Count > 0)
+        {
+            data.Fact("not seen", $"{Join(plan.NotExamined, "")}: no directory and no report of them was given");
+        }
+
+        data.Fact(
+            "kept",
+            plan.MayLose ? $"every write up to revision {plan.CommittedRevision}" : "every acknowledged write"
+        );
+        if (plan.MayLose)
+        {
+            data.Fact("may be lost", $"acknowledged writes after revision {plan.CommittedRevision}: {Witnesses(plan)}");
+        }
+        else
+        {
+            data.Fact("unless", NoCopies);
+        }
+
+        if (best.Revision > plan.CommittedRevision)
+        {
+            data.Fact(
+                "unconfirmed",
+                $"revisions {plan.CommittedRevision + 1} to {best.Revision}. They will stay, even where the client got an error"
+            );
+        }
+    }
+
+    private static string Witnesses(LoomRecoveryPlan plan) =>
+        plan.Missing.Count == 0
+            ? "the end of the log cannot be read"
+            : $"{Join(plan.Missing, "")} could acknowledge them without these directories";
+
+    /// <summary>Names in a sentence.</summary>
+    public static string Join(IEnumerable<string> names, string none)
+    {
+        string[] all = [.. names];
+        return all.Length switch
+        {
+            0 => none,
+            1 => all[0],
+            _ => $"{string.Join(", ", all[..^1])} and {all[^1]}",
+        };
+    }
+
+    /// <summary>The entry of a member in a list of members, as <c>--initial-cluster</c> takes it.</summary>
+    public static string ListEntry(string name, Member member) =>
+        string.Join(
+            ',',
+            member.PeerUrls.Select(url =>
+                $"{name}@{member.Datacenter}{(member.Role == MemberRole.Standby ? "/standby" : "")}={url}"
+            )
+        );
+}

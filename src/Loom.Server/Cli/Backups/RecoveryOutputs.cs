@@ -1,0 +1,98 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.Raft;
+using Loom.Server.Cli.Shell;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+internal sealed record VerifyOutput(
+    string Directory,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Name,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Token,
+    string MemberId,
+    string ClusterId,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? RestoredFrom,
+    LogOutput? Log,
+    IEnumerable<CheckpointOutput> Checkpoints,
+    IEnumerable<string> Damage,
+    bool WouldStart,
+    string Start
+) : IJsonOutput
+{
+    public static VerifyOutput Of(LoomDirectoryReport report) =>
+        new(
+            report.Path,
+            report.Raft.Name,
+            report.Raft.Token,
+            $"{report.Raft.MemberId.Value:x}",
+            $"{report.Raft.ClusterId:x}",
+            report.Raft.RestoredFrom,
+            report.Raft.Log is { } log ? LogOutput.Of(log) : null,
+            report.Checkpoints.Select(CheckpointOutput.Of),
+            report.Damage,
+            report.WouldStart,
+            report.Start
+        );
+}
+
+internal sealed record LogOutput(int Segments, long Bytes, long BaseIndex, long LastIndex, long CommitHint, long Term)
+{
+    public static LogOutput Of(RaftLogReport log) =>
+        new(log.Segments, log.Bytes, log.BaseIndex, log.LastIndex, log.CommitHint, log.Term);
+}
+
+internal sealed record CheckpointOutput(
+    string File,
+    long Index,
+    long Term,
+    bool Installed,
+    long Revision,
+    long CompactRevision,
+    long Keys,
+    long Records,
+    long Bytes,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Damage
+)
+{
+    public static CheckpointOutput Of(CheckpointReport report) =>
+        new(
+            report.File,
+            report.Index,
+            report.Term,
+            report.IsInstalled,
+            report.Revision,
+            report.CompactRevision,
+            report.Keys,
+            report.Records,
+            report.Bytes,
+            report.Damage
+        );
+}
+
+/// <summary><see cref="SurvivorJson"/> reads the directories back on another machine.</summary>
+internal sealed record RecoverOutput(
+    JsonElement Directories,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Best,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? BestMachine,
+    bool HasQuorum,
+    bool MayLose,
+    long CommittedRevision,
+    IEnumerable<string> Missing,
+    IEnumerable<string> NotExamined,
+    IEnumerable<string> Open
+) : IJsonOutput
+{
+    public static RecoverOutput Of(IReadOnlyList<LoomSurvivor> survivors, LoomRecoveryPlan plan) =>
+        new(
+            SurvivorJson.Of(survivors),
+            plan.Best?.Path,
+            plan.Best?.Machine,
+            plan.HasQuorum,
+            plan.MayLose,
+            plan.CommittedRevision,
+            plan.Missing,
+            plan.NotExamined,
+            plan.Open
+        );
+}

@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Loom.Raft;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Backups;
+
+/// <summary>
+/// Examined directories as JSON: written on one machine, and read on another, where they are compared. Ids are
+/// hexadecimal, as everywhere.
+/// </summary>
+internal static partial class SurvivorJson
+{
+    private const string Property = "directories";
+
+    public static JsonElement Of(IReadOnlyList<LoomSurvivor> survivors) =>
+        JsonSerializer.SerializeToElement(survivors, Survivors.Default.IReadOnlyListLoomSurvivor);
+
+    /// <exception cref="CommandException">The file is no such report.</exception>
+    public static IReadOnlyList<LoomSurvivor> Read(string path)
+    {
+        try
+        {
+            using FileStream file = File.OpenRead(path);
+            using JsonDocument report = JsonDocument.Parse(file);
+            return report.RootElement.GetProperty(Property).Deserialize(Survivors.Default.IReadOnlyListLoomSurvivor)!;
+        }
+        catch (Exception exception)
+            when (exception
+                    is JsonException
+                        or KeyNotFoundException
+                        or InvalidOperationException
+                        or FormatException
+                        or OverflowException
+            )
+        {
+            throw CommandException.Failure(
+                $"{path} is no report of a data directory",
+                "make it on the machine of the directory: loom recover DIR -o json > FILE"
+            );
+        }
+    }
+
+    /// <summary>
+    /// Made when loom is built: the native node has no reflection to find properties by. One that a report lacks gets
+    /// the zero of its type, whatever the record says.
+    /// </summary>
+    [JsonSourceGenerationOptions(
+        PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+        Converters = [typeof(HexNumber), typeof(HexMember), typeof(Word<MemberRole>), typeof(Word<PlacementGoal>)]
+    )]
+    [JsonSerializable(typeof(IReadOnlyList<LoomSurvivor>))]
+    private sealed partial class Survivors : JsonSerializerContext;
+
+    private sealed class Word<T>() : JsonStringEnumConverter<T>(JsonNamingPolicy.SnakeCaseLower)
+        where T : struct, Enum;
+
+    private sealed class HexNumber : JsonConverter<ulong>
+    {
+        public override ulong Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+            ulong.Parse(reader.GetString()!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+        public override void Write(Utf8JsonWriter writer, ulong value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString("x", CultureInfo.InvariantCulture));
+    }
+
+    private sealed class HexMember : JsonConverter<MemberId>
+    {
+        public override MemberId Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+            new(ulong.Parse(reader.GetString()!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
+
+        public override void Write(Utf8JsonWriter writer, MemberId value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.ToString());
+    }
+}

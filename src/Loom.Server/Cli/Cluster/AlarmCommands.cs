@@ -1,0 +1,97 @@
+using System.CommandLine;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Errors;
+using ClusterStatusResponse = Loom.AspNetCore.Admin.Protos.ClusterStatusResponse;
+
+namespace Loom.Server.Cli.Cluster;
+
+/// <summary><c>loom alarm</c>.</summary>
+internal static class AlarmCommands
+{
+    public static Command Create(CommandLineOptions common) =>
+        new("alarm", "List and disarm the alarms that stop writes")
+        {
+            common.SetAction(new("list", "List the alarms, each with its member; needs no quorum"), ListAsync),
+            Disarm(common),
+        };
+
+    /// <summary>A linearizable read, which needs no permission on any key.</summary>
+    public static Task<AlarmResponse> ReadAsync(CommandSession session) =>
+        session.Client.ReadAsync((invoker, call) => new Maintenance.MaintenanceClient(invoker).AlarmAsync(new(), call));
+
+    private static async Task<int> ListAsync(ParseResult parsed, CommandSession session)
+    {
+        ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+        Write(session, status, status.Alarms.Select(alarm => (alarm.Kind, alarm.MemberId)));
+        return ExitCode.Ok;
+    }
+
+    private static Command Disarm(CommandLineOptions common)
+    {
+        Argument<string?> kind = new("kind")
+        {
+            Arity = ArgumentArity.ZeroOrOne,
+            Description = "only these alarms; NOSPACE includes LOWDISK [all]",
+        };
+        kind.AcceptOnlyFromAmong("NOSPACE", "CORRUPT");
+        Command command = new("disarm", "Disarm alarms, and list them; an alarm whose cause remains comes back")
+        {
+            kind,
+        };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+            string? only = parsed.GetValue(kind);
+            AlarmMember[] alarms =
+            [
+                .. (await ReadAsync(session)).Alarms.Where(one =>
+                    only is null || AlarmTranslation.Name(one.Alarm) == only
+                ),
+            ];
+            foreach (AlarmMember alarm in alarms)
+            {
+                AlarmRequest request = new()
+                {
+                    Action = AlarmRequest.Types.AlarmAction.Deactivate,
+                    Alarm = alarm.Alarm,
+                    MemberID = alarm.MemberID,
+                };
+                await session.Client.WriteAsync(
+                    (invoker, call) => new Maintenance.MaintenanceClient(invoker).AlarmAsync(request, call)
+                );
+            }
+
+            Write(session, status, alarms.Select(alarm => (AlarmTranslation.Name(alarm.Alarm), alarm.MemberID)));
+            return ExitCode.Ok;
+        });
+    }
+
+    private static void Write(
+        CommandSession session,
+        ClusterStatusResponse status,
+        IEnumerable<(string Kind, ulong Member)> alarms
+    )
+    {
+        AlarmOutput[] found =
+        [
+            .. alarms.Select(alarm => new AlarmOutput(
+                alarm.Kind,
+                $"{alarm.Member:x}",
+                status.Members.FirstOrDefault(member => member.Id == alarm.Member)?.Name
+            )),
+        ];
+        session.Data.Records(
+            found,
+            alarm => alarm,
+            items => new AlarmListOutput(items),
+            ["ALARM", "MEMBER"],
+            alarm => [alarm.Kind, alarm.Member ?? alarm.MemberId]
+        );
+        if (found.Length == 0)
+        {
+            session.Note("note: no alarm was found");
+        }
+    }
+}

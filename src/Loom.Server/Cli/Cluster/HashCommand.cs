@@ -1,0 +1,97 @@
+using System.CommandLine;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Client;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Errors;
+using Wire = Loom.AspNetCore.Etcd.Protos;
+
+namespace Loom.Server.Cli.Cluster;
+
+/// <summary><c>loom member hash</c>: which members hold the same keys and history.</summary>
+internal static class HashCommand
+{
+    public static Command Create(CommandLineOptions common) =>
+        common.SetAction(
+            new(
+                "hash",
+                "Compare the members' keys by a hash; exit code 9 if they differ, 8 if some cannot be compared"
+            ),
+            RunAsync
+        );
+
+    private static async Task<int> RunAsync(ParseResult parsed, CommandSession session)
+    {
+        StatusSurvey survey = await StatusSurvey.TakeAsync(session);
+        ulong asked = (await StatusCommand.FirstAsync(session)).MemberId;
+
+        // The newest revision that all have applied.
+        long revision = survey.Responses.Select(own => own.Revision).Where(own => own > 0).DefaultIfEmpty().Min();
+        List<HashOutput> hashes = [];
+        foreach (StatusRow row in survey.Rows)
+        {
+            IEnumerable<string> urls =
+                row.Member.Id == asked
+                    ? [session.Client.LastEndpoint!]
+                    : row.Member.ClientUrls.Where(session.Client.MayFollow);
+            hashes.Add(await AskAsync(session, row.Member, urls, revision));
+        }
+
+        session.Data.Records(
+            hashes,
+            hash => hash,
+            items => new HashListOutput(items),
+            ["MEMBER", "REVISION", "COMPACTED", "HASH"],
+            hash => [hash.Member, $"{hash.Revision}", $"{hash.CompactedRevision}", hash.Hash ?? hash.Problem!]
+        );
+
+        // A hash covers the history, so only members that have compacted alike can be compared.
+        ILookup<long?, string?> alike = hashes.ToLookup(hash => hash.CompactedRevision, hash => hash.Hash);
+        return alike.Any(same => same.Distinct().Count() > 1) ? ExitCode.Unhealthy
+            : alike.Count > 1 || alike.Contains(null) ? ExitCode.Warning
+            : ExitCode.Ok;
+    }
+
+    private static async Task<HashOutput> AskAsync(
+        CommandSession session,
+        ClusterMember member,
+        IEnumerable<string> urls,
+        long revision
+    )
+    {
+        HashOutput none = new(
+            MemberTable.NameOf(member),
+            revision,
+            null,
+            null,
+            "it cannot be reached: no client URL is known"
+        );
+        foreach (string url in urls)
+        {
+            try
+            {
+                using NodeClient client = session.Client.Only(url, session.Client.Timeout);
+                Wire.HashKVResponse own = await client.ReadAsync(
+                    (invoker, call) =>
+                        new Wire.Maintenance.MaintenanceClient(invoker).HashKVAsync(new() { Revision = revision }, call)
+                );
+                if (own.Header.MemberId == member.Id)
+                {
+                    return none with
+                    {
+                        CompactedRevision = own.CompactRevision,
+                        Hash = $"{own.Hash:x8}",
+                        Problem = null,
+                    };
+                }
+
+                none = none with { Problem = $"another member responds at {url}" };
+            }
+            catch (CommandException exception)
+            {
+                none = none with { Problem = exception.Message };
+            }
+        }
+
+        return none;
+    }
+}

@@ -1,0 +1,61 @@
+using System.CommandLine;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Client;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Cluster;
+
+/// <summary><c>loom member transfer-leadership</c>. Only the leader takes the call, so the command finds it first.</summary>
+internal static class LeadershipCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> named = new("member") { Description = "the voter that shall lead, name or id" };
+        Command command = new("transfer-leadership", "Make another voter the leader") { named };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+            ClusterMember next = new KnownNames(status.Members).Find(parsed.GetValue(named)!);
+            if (next.Id != status.LeaderId)
+            {
+                await TransferAsync(session, EndpointsOfLeader(session, status), next.Id);
+            }
+
+            MemberTable.Write(session.Data, [next]);
+            session.Note($"note: {MemberTable.NameOf(next)} is the leader");
+            return ExitCode.Ok;
+        });
+    }
+
+    private static async Task TransferAsync(CommandSession session, string[] endpoints, ulong next)
+    {
+        using NodeClient leader = session.Client.At(endpoints);
+        await leader.WriteAsync(
+            (invoker, call) =>
+                new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next }, call)
+        );
+    }
+
+    private static string[] EndpointsOfLeader(CommandSession session, ClusterStatusResponse status) =>
+        status.LeaderId == status.MemberId
+            ? [session.Client.LastEndpoint!]
+            : status.Members.FirstOrDefault(m => m.Id == status.LeaderId) switch
+            {
+                null => throw new CommandException(
+                    ExitCode.NoQuorum,
+                    "the cluster has no leader, so nothing was changed",
+                    "loom status shows which members are missing"
+                ),
+                { ClientUrls.Count: 0 } embedded => throw CommandException.Failure(
+                    $"the leader {embedded.Name} has no client port, so nothing was changed",
+                    "call Cluster.TransferLeadershipAsync in its application"
+                ),
+                { } leader when !leader.ClientUrls.Any(session.Client.MayFollow) => throw CommandException.Failure(
+                    $"the leader {leader.Name} has a client URL without TLS, so nothing was changed",
+                    "name the leader with --endpoints"
+                ),
+                { } leader => [.. leader.ClientUrls.Where(session.Client.MayFollow)],
+            };
+}

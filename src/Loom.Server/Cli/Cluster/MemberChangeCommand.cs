@@ -1,0 +1,155 @@
+using System.CommandLine;
+using System.Globalization;
+using Google.Protobuf;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Errors;
+using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
+using RangeRequest = Loom.AspNetCore.Etcd.Protos.RangeRequest;
+
+namespace Loom.Server.Cli.Cluster;
+
+/// <summary>
+/// What the commands have in common that change the members: <c>--dry-run</c>, <c>--accept-risk</c>, and the members
+/// that they show afterwards.
+/// </summary>
+internal sealed class MemberChangeCommand
+{
+    private readonly CommandLineOptions common;
+    private readonly Command command;
+    private readonly Option<bool> dryRun = new("--dry-run")
+    {
+        Description = "only say what the members would be, and what could be lost then",
+    };
+    private readonly Option<string> risk = new("--accept-risk")
+    {
+        HelpName = "reason",
+        DefaultValueFactory = _ => "",
+        Description =
+            "make the change even if fewer datacenters or members may be lost afterwards; the reason is logged",
+    };
+
+    public MemberChangeCommand(CommandLineOptions common, Command command, params Option[] own)
+    {
+        this.common = common;
+        this.command = command;
+        command.AddOptions([.. own, dryRun, risk]);
+    }
+
+    /// <summary>The changes follow from the members that there are. So a member that is behind must not list them.</summary>
+    public bool NeedsNewestMembers { get; init; }
+
+    /// <param name="changes">What is asked for; the members that there are find names.</param>
+    /// <param name="advice">What to do next, with the members as they are then; null: nothing.</param>
+    /// <param name="awaited">The member whose catching up is waited for afterwards; null: none.</param>
+    public void SetAction(
+        Func<ParseResult, KnownNames, MemberChange[]> changes,
+        Func<ParseResult, ChangeMembersResponse, string>? advice = null,
+        Func<ParseResult, string?>? awaited = null
+    ) => common.SetAction(command, async (parsed, session) =>
+        {
+            if (NeedsNewestMembers)
+            {
+                await session.Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true });
+            }
+
+            ClusterStatusResponse before = await StatusCommand.FirstAsync(session);
+            ChangeMembersRequest request = new()
+            {
+                AcceptRisk = parsed.GetValue(risk)!,
+                DryRun = parsed.GetValue(dryRun),
+            };
+            request.Changes.AddRange(changes(parsed, new KnownNames(before.Members)));
+            if (request.Changes.Count == 0)
+            {
+                MemberTable.Write(session.Data, before.Members);
+                session.Note("note: the cluster has these members already, and nothing was changed");
+                return ExitCode.Ok;
+            }
+
+            ChangeMembersResponse after = await session.Client.WriteAsync(
+                (invoker, call) => new ClusterService(invoker).ChangeMembersAsync(request, call)
+            );
+            MemberTable.Write(session.Data, after.Members);
+            foreach (ClusterMember dead in before.Members.Where(old => HasLostAddress(old, request, after)))
+            {
+                session.Note(
+                    $"note: {MemberTable.NameOf(dead)} is dead and had this address, so this change removes it"
+                );
+            }
+
+            session.Note($"note: {after.Placement}");
+            if (Later(after.Members, before.PlacementGoal) is { } later)
+            {
+                session.Note($"note: {later}");
+            }
+
+            if (request.DryRun)
+            {
+                session.Note("note: dry run, nothing was changed");
+            }
+            else if (advice is not null)
+            {
+                session.Note(advice(parsed, after));
+            }
+
+            if (!request.DryRun && awaited?.Invoke(parsed) is { } name)
+            {
+                await session.Context.Output.FlushAsync(session.CancellationToken);
+                await new MemberWait(session, name).RunAsync(MemberWait.DefaultLimit);
+                session.Note($"note: {name} has caught up");
+            }
+
+            return ExitCode.Ok;
+        });
+
+    private static bool HasLostAddress(ClusterMember old, ChangeMembersRequest request, ChangeMembersResponse after) =>
+        after.Members.All(member => member.Id != old.Id)
+        && request.Changes.Any(change => change.PeerUrls.Intersect(old.PeerUrls).Any());
+
+    /// <summary>What may be lost once those vote that are still to copy the data: it is what they were added for.</summary>
+    private static string? Later(IReadOnlyList<ClusterMember> members, string goal)
+    {
+        ClusterMember[] joining = [.. members.Where(m => m.Role == "joining")];
+        ClusterMember[] then =
+        [
+            .. members.Except(joining),
+            .. joining.Select(m => new ClusterMember(m) { Role = "voter" }),
+        ];
+        return joining.Length == 0
+            ? null
+            : $"once {string.Join(", ", joining.Select(MemberTable.NameOf))} {(joining.Length == 1 ? "has" : "have")} the data and {(joining.Length == 1 ? "votes" : "vote")}: {LossSentence.Of(then, [.. members.Where(m => m.Missing && m.Role == "voter")], goal)}";
+    }
+}
+
+/// <summary>Finds members by what a person calls them: a name, or an id as it is shown.</summary>
+internal sealed class KnownNames(IReadOnlyList<ClusterMember> members)
+{
+    public IReadOnlyList<ClusterMember> All => members;
+
+    /// <exception cref="CommandException">There is none, or there are two of that name.</exception>
+    public ClusterMember Find(string text)
+    {
+        ClusterMember[] named = [.. members.Where(m => m.Name == text)];
+        if (named.Length == 1)
+        {
+            return named[0];
+        }
+
+        if (
+            ulong.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
+            && members.FirstOrDefault(m => m.Id == id) is { } known
+        )
+        {
+            return known;
+        }
+
+        string all = string.Join(", ", members.Select(m => m.Name).Distinct(StringComparer.Ordinal));
+        throw named.Length == 0
+            ? new CommandException(ExitCode.NotFound, $"there is no member '{text}'", $"the members are {all}")
+            : CommandException.Usage(
+                $"there are {named.Length} members '{text}'",
+                $"name one by its id: {string.Join(" or ", named.Select(m => m.Id.ToString("x", CultureInfo.InvariantCulture)))}"
+            );
+    }
+}

@@ -1,0 +1,75 @@
+using System.CommandLine;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Raft;
+using Loom.Store.Options;
+
+namespace Loom.Server.Cli.Cluster;
+
+/// <summary>
+/// <c>loom member sync</c>: makes the names of the members those of a list, for a tool that knows only what should be.
+/// It never changes how many votes a datacenter has, so a wrong list cannot take the quorum away.
+/// </summary>
+internal static class MemberSync
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> list = new("list")
+        {
+            Description = "all members, as --initial-cluster takes them; their roles are ignored",
+        };
+        Command command = new(
+            "sync",
+            "Add the missing members of a list as standbys, and remove all others; each datacenter keeps its votes"
+        )
+        {
+            list,
+        };
+        new MemberChangeCommand(common, command) { NeedsNewestMembers = true }.SetAction(
+            (parsed, members) => Changes(InitialClusterText.Parse("the list", parsed.GetValue(list)!), members.All)
+        );
+        return command;
+    }
+
+    /// <exception cref="CommandException">A voter is not listed, and no listed standby can take its vote.</exception>
+    public static MemberChange[] Changes(IReadOnlyList<InitialMember> listed, IReadOnlyList<ClusterMember> members)
+    {
+        ClusterMember[] leaving = [.. members.Where(member => listed.All(one => one.Name != member.Name))];
+
+        // Best a standby that runs. The leader refuses one that has not caught up.
+        List<ClusterMember> spare =
+        [
+            .. members
+                .Except(leaving)
+                .Where(m => m.Role is "standby" or "suspended")
+                .OrderByDescending(m => m.Connected),
+        ];
+        return
+        [
+            .. from one in listed
+            where members.All(member => member.Name != one.Name)
+            select new MemberChange
+            {
+                Kind = "add",
+                Name = one.Name,
+                Datacenter = one.Datacenter,
+                Role = "standby",
+                PeerUrls = { one.PeerUrls },
+            },
+            .. leaving
+                .Where(m => m.Role == "voter")
+                .Select(voter => new MemberChange { Kind = "promote", Id = Successor(voter, spare).Id }),
+            .. leaving.Select(member => new MemberChange { Kind = "remove", Id = member.Id }),
+        ];
+    }
+
+    private static ClusterMember Successor(ClusterMember voter, List<ClusterMember> spare)
+    {
+        ClusterMember successor = spare.Find(standby => standby.Datacenter == voter.Datacenter)
+            ?? throw CommandException.Failure(
+                $"the list lacks the voter {voter.Name}, and has no standby in {voter.Datacenter} that could take its vote. Nothing was changed",
+                $"correct the list, or first move the vote: loom member replace {voter.Name} NEW"
+            );
+        spare.Remove(successor);
+        return successor;
+    }
+}

@@ -1,0 +1,137 @@
+using System.CommandLine;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Platform;
+using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Cluster;
+
+/// <summary>
+/// <c>loom member wait</c>: until a member that was added, replaced or restarted has the data. It has the data when it
+/// has applied what the leader had committed at the first look.
+/// </summary>
+internal sealed class MemberWait(CommandSession session, string name)
+{
+    public static readonly TimeSpan DefaultLimit = TimeSpan.FromHours(1);
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+
+    private long? target;
+    private string state = "";
+
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> member = new("member") { Description = "name or id" };
+        DurationOption limit = new("--for", "how long to wait at most", GoDuration.Write(DefaultLimit));
+        Command command = new("wait", "Wait until a member has caught up; exit code 9 if it does not in time")
+        {
+            member,
+            limit,
+        };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            ClusterMember ready = await new MemberWait(session, parsed.GetValue(member)!).RunAsync(limit.Read(parsed));
+            MemberTable.Write(session.Data, [ready]);
+            return ExitCode.Ok;
+        });
+    }
+
+    /// <exception cref="CommandException">There is no such member, it has failed, or the time is over.</exception>
+    public async Task<ClusterMember> RunAsync(TimeSpan limit)
+    {
+        long began = Environment.TickCount64;
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                if (await LookAsync() is { } ready)
+                {
+                    session.Progress.Clear();
+                    return ready;
+                }
+            }
+            catch (CommandException exception)
+                when (!isFirst && exception.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum)
+            {
+                Show("no member responds");
+            }
+            catch (CommandException exception) when (!isFirst && exception.Code == "LOOM1067")
+            {
+                session.Client.ForgetToken();
+            }
+
+            if (Environment.TickCount64 - began >= limit.TotalMilliseconds)
+            {
+                throw new CommandException(
+                    ExitCode.Unhealthy,
+                    $"{name} has not caught up within {GoDuration.Write(limit)}: {state}",
+                    $"look at its log and at loom status; to wait longer, run: loom member wait {name}"
+                );
+            }
+
+            await Task.Delay(Pause, session.CancellationToken);
+        }
+    }
+
+    /// <summary>The member, if it is ready.</summary>
+    private async Task<ClusterMember?> LookAsync()
+    {
+        ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
+        ClusterStatusResponse? leader = first.Members.FirstOrDefault(m => m.Id == first.LeaderId) is { } leading
+            ? await StatusCommand.OwnAsync(leading, first, session)
+            : null;
+
+        // An embedded leader has no client port. Then the first member's word must do.
+        ClusterStatusResponse view = leader ?? first;
+        if (view.LeaderId == 0 || view.NoQuorum)
+        {
+            return Show("the cluster has no leader");
+        }
+
+        // A member that lost its data is listed twice, until its new id has replaced the old one.
+        ClusterMember[] named = [.. view.Members.Where(m => m.Name == name).OrderByDescending(m => m.Connected)];
+        ClusterMember member = named.FirstOrDefault() ?? new KnownNames(view.Members).Find(name);
+        if (!member.Connected)
+        {
+            return Show("it is not connected");
+        }
+
+        target ??= view.CommitIndex;
+        ClusterStatusResponse? own = await StatusCommand.OwnAsync(member, view, session);
+        if (own is null && leader is null && member is { Role: "voter", Missing: false } && named.Length == 1)
+        {
+            // Neither has a client port. The leader tells the others which voters are behind.
+            return member;
+        }
+
+        return Evaluate(member, own, isReplacing: named.Length > 1);
+    }
+
+    private ClusterMember? Evaluate(ClusterMember member, ClusterStatusResponse? own, bool isReplacing)
+    {
+        if (own is { Failure.Length: > 0 })
+        {
+            throw new CommandException(ExitCode.Unhealthy, $"{name} has failed: {own.Failure}", "look at its log");
+        }
+
+        if (own is { SnapshotEstimatedBytes: > 0 })
+        {
+            double share = (double)own.SnapshotBytes / own.SnapshotEstimatedBytes;
+            return Show("it copies the data", share, ProgressLine.Mebibytes(own.SnapshotBytes));
+        }
+
+        // Of a member without a client port, the leader knows what is on its disk.
+        long reached = own?.AppliedIndex ?? member.MatchIndex;
+        return reached < target ? Show("it catches up", (double)reached / target, $"{reached} of {target} entries")
+            : isReplacing || member.Role is "joining" or "suspended" ? Show("it waits for its role")
+            : member;
+    }
+
+    private ClusterMember? Show(string now, double? share = null, string detail = "")
+    {
+        state = now;
+        session.Progress.Show($"{name}: {now}", share, detail);
+        return null;
+    }
+}

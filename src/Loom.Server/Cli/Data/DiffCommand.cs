@@ -1,0 +1,143 @@
+using System.CommandLine;
+using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Data;
+
+/// <summary><c>loom diff</c>: how the values of a key or a range differ between two revisions.</summary>
+internal sealed class DiffCommand
+{
+    // Only -o json holds all changes at once.
+    private const long MaxJsonBytes = 256 * 1024 * 1024;
+
+    private readonly RangeArguments range = new();
+    private readonly Option<long?> from = new("--from")
+    {
+        Description = "the older revision [for one key: the one before its last put]",
+    };
+    private readonly Option<long?> to = new("--to") { Description = "the newer revision [the current one]" };
+    private readonly Option<bool> keysOnly = new("--keys-only") { Description = "only say which keys differ" };
+    private readonly Option<bool> exitCode = new("--exit-code") { Description = "exit code 4 if a key differs" };
+
+    public static Command Create(CommandLineOptions common)
+    {
+        DiffCommand diff = new();
+        Command command = new("diff", "Show how a key or a range differs between two revisions")
+        {
+            diff.from,
+            diff.to,
+            diff.keysOnly,
+            diff.exitCode,
+        };
+        diff.range.AddTo(command);
+        return common.SetAction(command, diff.RunAsync);
+    }
+
+    private async Task<int> RunAsync(ParseResult parsed, CommandSession session)
+    {
+        (ByteString key, ByteString end) = range.Read(parsed);
+        (long older, long newer) = await RevisionsAsync(parsed, session, key, isRange: !end.IsEmpty);
+        bool brief = parsed.GetValue(keysOnly);
+        List<KeyChange> held = [];
+        long bytes = 0;
+        bool differs = false;
+        RangeRequest request = new() { Key = key, RangeEnd = end };
+        await foreach (KeyChange change in KeyChange.FindAsync(session.Client, request, older, newer))
+        {
+            differs = true;
+            if (session.Data.Mode != OutputMode.Json)
+            {
+                Write(session, change, older, newer, brief);
+                continue;
+            }
+
+            held.Add(change);
+            bytes += (change.Before?.CalculateSize() ?? 0) + (change.After?.CalculateSize() ?? 0);
+            if (bytes > MaxJsonBytes)
+            {
+                throw CommandException.Failure("the changes exceed 256 MiB", "write -o jsonl");
+            }
+        }
+
+        if (session.Data.Mode == OutputMode.Json)
+        {
+            session.Data.Json(new DiffOutput(older, newer, held.Select(change => DifferenceOutput.Of(change, brief))));
+        }
+
+        if (!differs)
+        {
+            session.Note($"note: no value differs between the revisions {older} and {newer}");
+        }
+
+        return differs && parsed.GetValue(exitCode) ? ExitCode.CompareFailed : ExitCode.Ok;
+    }
+
+    private async Task<(long From, long To)> RevisionsAsync(
+        ParseResult parsed,
+        CommandSession session,
+        ByteString key,
+        bool isRange
+    )
+    {
+        long? older = OptionValues.Positive(parsed, from);
+        long? newer = OptionValues.Positive(parsed, to);
+        if (older is null && isRange)
+        {
+            throw CommandException.Usage("a range needs --from", "write the older revision: --from 42");
+        }
+
+        RangeResponse now = await session.Client.RangeAsync(
+            new RangeRequest
+            {
+                Key = key,
+                Revision = newer ?? 0,
+                KeysOnly = true,
+            }
+        );
+        older ??=
+            now.Kvs.Count > 0
+                ? now.Kvs[0].ModRevision - 1
+                : throw new CommandException(
+                    ExitCode.NotFound,
+                    $"the key {DataWriter.Printable(key)} does not exist",
+                    "name the older revision with --from; loom history KEY lists the revisions"
+                );
+        return (older.Value, newer ?? now.Header.Revision);
+    }
+
+    private static void Write(CommandSession session, KeyChange change, long older, long newer, bool brief)
+    {
+        string key = DataWriter.Printable(change.Key);
+        if (session.Data.IsJson)
+        {
+            session.Data.Json(DifferenceOutput.Of(change, brief));
+            return;
+        }
+
+        if (brief)
+        {
+            session.Data.Line($"{change.Kind}\t{key}");
+            return;
+        }
+
+        session.Data.Line($"--- {key}\trevision {older}{(change.Before is null ? ", absent" : "")}");
+        session.Data.Line($"+++ {key}\trevision {newer}{(change.After is null ? ", absent" : "")}");
+        bool hasColours =
+            session.Context.IsTerminal
+            && session.Data.Mode == OutputMode.Table
+            && session.Context.Environment["NO_COLOR"] is not string { Length: > 0 };
+        foreach (
+            string line in UnifiedDiff.Of(
+                change.Before?.Value ?? ByteString.Empty,
+                change.After?.Value ?? ByteString.Empty
+            )
+        )
+        {
+            session.Data.Line(
+                hasColours && line[0] is '-' or '+' ? $"\e[{(line[0] == '-' ? 31 : 32)}m{line}\e[0m" : line
+            );
+        }
+    }
+}

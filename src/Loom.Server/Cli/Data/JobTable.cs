@@ -1,0 +1,162 @@
+using System.Globalization;
+using Google.Protobuf;
+using Loom.Server.Cli.Shell;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Data;
+
+/// <summary>Writes jobs and schedules in each form of output.</summary>
+internal static class JobTable
+{
+    private const int ErrorColumn = 60;
+
+    public static string Text(JobState state) => state.ToString().ToLowerInvariant();
+
+    public static void Write(DataWriter data, IReadOnlyList<JobInfo> jobs, bool more)
+    {
+        if (data.IsJson)
+        {
+            data.JsonList(jobs.Select(JobOutput.Of), items => new JobListOutput(more, items));
+        }
+        else
+        {
+            data.Table(
+                ["QUEUE", "ID", "STATE", "ATTEMPTS", "PRIORITY", "DUE", "WORKER", "ERROR", "KIND"],
+                [.. jobs.Select(Row)],
+                isWide: true
+            );
+        }
+    }
+
+    public static void Write(DataWriter data, IReadOnlyList<QueueOutput> queues)
+    {
+        if (data.IsJson)
+        {
+            data.JsonList(queues, items => new QueueListOutput(items));
+            return;
+        }
+
+        data.Table(
+            ["QUEUE", "WAITING", "RUNNING", "DONE", "DEAD", "CANCELLED", "STATUS", "LIMIT"],
+            [.. queues.Select(Row)]
+        );
+    }
+
+    /// <summary>The steps are null for a job that is no graph.</summary>
+    public static void Write(DataWriter data, JobDetails job, IReadOnlyList<JobInfo>? steps)
+    {
+        JobInfo info = job.Info;
+        ByteString payload = ByteString.CopyFrom(job.Payload.Span);
+        ByteString progress = ByteString.CopyFrom(job.Progress.Span);
+        ByteString result = ByteString.CopyFrom(job.Result.Span);
+        if (data.IsJson)
+        {
+            data.Json(
+                JobOutput.Of(info),
+                JobBytesOutput.Of(payload, progress, result),
+                new JobStepsOutput((steps ?? []).Select(JobOutput.Of))
+            );
+            return;
+        }
+
+        (string Name, string Text)[] facts =
+        [
+            ("queue", Printable(info.Queue)),
+            ("id", Printable(info.Id)),
+            ("state", Text(info.State)),
+            ("kind", Printable(info.Kind)),
+            ("graph", Printable(info.Graph)),
+            ("after", Printable(string.Join(", ", info.After))),
+            ("attempts", Attempts(info)),
+            ("takeovers", info.Takeovers.ToString(CultureInfo.InvariantCulture)),
+            ("priority", info.Priority.ToString(CultureInfo.InvariantCulture)),
+            ("created", Text(info.CreatedAt)),
+            ("due", Text(info.DueAt)),
+            ("ended", Text(info.EndedAt)),
+            ("worker", Printable(info.Worker)),
+            .. info.Failures.Select(one => ("failure", Failure(one))),
+            ("payload", DataWriter.Printable(payload)),
+            ("progress", DataWriter.Printable(progress)),
+            ("result", DataWriter.Printable(result)),
+            .. Lines(info.Error).Select(line => ("error", Printable(line))),
+            .. (steps ?? []).Select(step => ("step", Step(step))),
+        ];
+        foreach ((string name, string text) in facts.Where(fact => fact.Text.Length > 0))
+        {
+            data.Fact(name, text);
+        }
+    }
+
+    public static void Write(DataWriter data, IReadOnlyList<(string Queue, JobSchedule Schedule)> schedules)
+    {
+        if (data.IsJson)
+        {
+            data.JsonList(
+                schedules.Select(each => ScheduleOutput.Of(each.Queue, each.Schedule)),
+                items => new ScheduleListOutput(items)
+            );
+            return;
+        }
+
+        data.Table(
+            ["QUEUE", "NAME", "CRON", "TIME ZONE", "NEXT"],
+            [
+                .. schedules.Select(each =>
+                    (IReadOnlyList<string>)
+                        [
+                            Printable(each.Queue),
+                            Printable(each.Schedule.Name),
+                            Printable(each.Schedule.Cron),
+                            Printable(each.Schedule.Options.TimeZone),
+                            Text(each.Schedule.Next),
+                        ]
+                ),
+            ]
+        );
+    }
+
+    private static IReadOnlyList<string> Row(JobInfo job)
+    {
+        string error = Lines(job.Error).FirstOrDefault("");
+        return
+        [
+            Printable(job.Queue),
+            Printable(job.Id),
+            Text(job.State),
+            Attempts(job),
+            job.Priority.ToString(CultureInfo.InvariantCulture),
+            Text(job.DueAt),
+            Printable(job.Worker),
+            Printable(error.Length > ErrorColumn ? error[..ErrorColumn] + "…" : error),
+            Printable(job.Kind ?? (job.IsGraph ? "(graph)" : "")),
+        ];
+    }
+
+    private static IReadOnlyList<string> Row(QueueOutput queue) =>
+        [
+            Printable(queue.Queue),
+            .. ((long[])[queue.Waiting, queue.Running, queue.Done, queue.Dead, queue.Cancelled]).Select(count =>
+                count.ToString(CultureInfo.InvariantCulture)
+            ),
+            queue.Paused ? "paused" : "active",
+            queue.Limit?.ToString(CultureInfo.InvariantCulture) ?? "none",
+        ];
+
+    private static string Step(JobInfo step) =>
+        Printable(
+            $"{step.Id} {Text(step.State)} {Attempts(step)}{(step.After.Count > 0 ? " after " : "")}{string.Join(", ", step.After)}"
+        );
+
+    private static string Failure(JobFailure one) =>
+        Printable($"attempt {one.Attempt} at {Text(one.EndedAt)} on {one.Worker}: {one.Error}");
+
+    private static string[] Lines(string? text) =>
+        text?.Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    private static string Attempts(JobInfo job) => $"{job.Attempts}/{job.MaxAttempts}";
+
+    public static string Text(DateTimeOffset? time) =>
+        time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "";
+
+    private static string Printable(string? text) => DataWriter.Printable(ByteString.CopyFromUtf8(text ?? ""));
+}

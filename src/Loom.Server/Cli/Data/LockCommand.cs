@@ -1,0 +1,45 @@
+using System.CommandLine;
+using Loom.Server.Cli.Shell;
+
+namespace Loom.Server.Cli.Data;
+
+/// <summary><c>loom lock NAME -- COMMAND</c>: its options. <see cref="LockRun"/> does the work.</summary>
+internal static class LockCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        Argument<string> name = new("name") { Description = "the lock; etcdctl lock and LoomLock share its queue" };
+        Option<string> time = new("--ttl")
+        {
+            HelpName = "duration",
+            DefaultValueFactory = _ => "10s",
+            Description = "how long the lock outlives a holder that has failed",
+        };
+        DurationOption wait = new(
+            "--wait",
+            "give up with exit code 75 if the lock is not free within this time; 0: at once [no limit]"
+        );
+        Command command = new("lock", "Run a command while holding a lock; exit code 76 when the lock is lost")
+        {
+            name,
+            time,
+            wait,
+        };
+        new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(
+            command
+        );
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 1, "loom lock NAME -- COMMAND");
+            TimeSpan? timeout = wait.ReadIfGiven(parsed);
+            if (own[0].Length == 0)
+            {
+                throw CommandException.Usage("the name of the lock is empty", "write a name such as deploy");
+            }
+
+            long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
+            await using LockRun run = new(session, own[0], program);
+            return await run.RunAsync(seconds, timeout);
+        });
+    }
+}

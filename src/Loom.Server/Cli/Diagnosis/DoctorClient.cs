@@ -1,0 +1,199 @@
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Doctor;
+using Loom.Server.Cli.Client;
+using Loom.Server.Errors;
+using Loom.Store.Inspection;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>
+/// Gets the observations. All endpoints are greeted at once, so a frozen one delays nothing. The first that responds gathers
+/// the facts of all members. Another one is asked only for members that the first could not reach.
+/// </summary>
+/// <param name="session">Its endpoints and its user.</param>
+/// <param name="wait">For an endpoint's greeting, and for the responses of the members.</param>
+internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDisposable
+{
+    /// <summary>For a node that has just greeted, beyond the time for which it waits itself.</summary>
+    private static readonly TimeSpan Slack = TimeSpan.FromSeconds(10);
+
+    private readonly Visit[] visits =
+    [
+        .. session.Client.Endpoints.Distinct().Select(address => new Visit(session.Client.Only(address, wait))),
+    ];
+
+    private Visit[] followed = [];
+    private Visit? gatherer;
+
+    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller, is too old or is an observer.</exception>
+    public async Task<Observations> ObserveAsync()
+    {
+        ClusterReport? cluster = await GatherAsync(visits, null);
+        if (cluster is not null && !HasLeader(cluster))
+        {
+            // These members may be the ones that are cut off. Only the others can say whether they work.
+            // An observer has no facts of members at all.
+            NodeClient asked = gatherer!.Client;
+            followed =
+            [
+                .. cluster
+                    .Members.Where(member => member.Facts is null)
+                    .SelectMany(member => member.ClientUrls)
+                    .Where(asked.MayFollow)
+                    .Select(url => new Visit(asked.Only(url, wait))),
+            ];
+            cluster = await GatherAsync(followed, cluster);
+        }
+
+        if (cluster is { IsOfObserver: true })
+        {
+            throw followed.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal
+                ?? CommandException.OnlyObserver("it cannot examine members");
+        }
+
+        return cluster is null && visits.FirstOrDefault(visit => visit.Refusal is not null)?.Refusal is { } refusal
+            ? throw refusal
+            : new Observations([.. visits.Select(visit => visit.Facts)], cluster);
+    }
+
+    /// <summary>Metrics and events, from the endpoint that gathered the facts.</summary>
+    /// <exception cref="CommandException">It does not respond any more.</exception>
+    public Task<CollectResponse> CollectAsync() =>
+        gatherer!.Client.ReadAsync(
+            (invoker, call) =>
+                new Examination.ExaminationClient(invoker).CollectAsync(
+                    new CollectRequest { WaitMilliseconds = (uint)wait.TotalMilliseconds },
+                    call.WithDeadline(DateTime.UtcNow + wait + Slack)
+                )
+        );
+
+    public void Dispose() => Array.ForEach([.. visits, .. followed], visit => visit.Client.Dispose());
+
+    /// <summary>The members of the first, and for those without facts what the second has.</summary>
+    internal static ClusterReport Join(ClusterReport first, ClusterReport second) =>
+        first with
+        {
+            Members =
+            [
+                .. first.Members.Select(member =>
+                    member.Facts is null
+                        ? second.Members.FirstOrDefault(same => same.Id == member.Id && same.Facts is not null)
+                            ?? member
+                        : member
+                ),
+            ],
+        };
+
+    private async Task<ClusterReport?> GatherAsync(Visit[] asked, ClusterReport? cluster)
+    {
+        await foreach (Task<Visit> greeting in Task.WhenEach(asked.Select(GreetAsync)))
+        {
+            Visit visit = await greeting;
+            if (
+                visit.Facts.State == EndpointState.Responds
+                && Adds(visit, cluster)
+                && await ExamineAsync(visit) is { } more
+            )
+            {
+                // A member with a leader knows who the members are now.
+                bool knowsMore = cluster is null or { IsOfObserver: true } || (HasLeader(more) && !HasLeader(cluster));
+                gatherer = knowsMore ? visit : gatherer;
+                cluster = knowsMore ? Join(more, cluster ?? more) : Join(cluster!, more);
+            }
+        }
+
+        return cluster;
+    }
+
+    private static bool HasLeader(ClusterReport facts) =>
+        facts.Members.Any(one => one.Facts is { Status.HasLeader: true });
+
+    private static bool Adds(Visit visit, ClusterReport? known) =>
+        known is null
+        || (
+            known.ClusterId == visit.Facts.ClusterId
+            && known.Members.Any(member => member.Id == visit.MemberId && member.Facts is null)
+        );
+
+    private async Task<Visit> GreetAsync(Visit visit)
+    {
+        try
+        {
+            GreetResponse greeting = await visit.Client.ReadAsync(
+                (invoker, call) => new Examination.ExaminationClient(invoker).GreetAsync(new GreetRequest(), call)
+            );
+            visit.MemberId = $"{greeting.MemberId:x}";
+            visit.Facts = new EndpointReport(
+                visit.Facts.Address,
+                greeting.HasData ? EndpointState.Responds : EndpointState.HasNoData,
+                greeting.ClusterId == 0 ? null : $"{greeting.ClusterId:x}",
+                greeting.Problem.Length > 0 ? greeting.Problem : null
+            );
+        }
+        catch (CommandException failure)
+        {
+            Note(visit, failure);
+        }
+
+        return visit;
+    }
+
+    private async Task<ClusterReport?> ExamineAsync(Visit visit)
+    {
+        try
+        {
+            ExamineResponse response = await visit.Client.ReadAsync(
+                (invoker, call) =>
+                    new Examination.ExaminationClient(invoker).ExamineAsync(
+                        new ExamineRequest { WaitMilliseconds = (uint)wait.TotalMilliseconds },
+                        call.WithDeadline(DateTime.UtcNow + wait + Slack)
+                    )
+            );
+            return ReportJson.Read(response.Facts.Span, ReportJson.Default.ClusterReport)
+                ?? throw CommandException.Failure(
+                    $"{visit.Facts.Address} gave facts that this version of loom cannot read",
+                    "run the doctor with the version of loom that the node has"
+                );
+        }
+        catch (CommandException failure)
+        {
+            Note(visit, failure);
+            return null;
+        }
+    }
+
+    private void Note(Visit visit, CommandException failure)
+    {
+        string address = visit.Facts.Address;
+        if (failure.IsUnimplemented)
+        {
+            failure = CommandException.Failure(
+                $"{address} is no Loom node, or its version has no doctor",
+                "name a newer member with --endpoints, or use: loom status"
+            );
+        }
+
+        // These are about the caller or the node's version. They say nothing of the cluster's health.
+        visit.Refusal = failure.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum ? null : failure;
+        string problem =
+            failure.IsTimeout ? $"{address} gave no response within {Words.Time(wait.TotalMilliseconds)}"
+            : failure.Message.Contains(address, StringComparison.Ordinal) ? failure.Message
+            : $"{address}: {failure.Message}";
+        visit.Facts = visit.Facts with
+        {
+            State = failure.Code == "LOOM1007" ? EndpointState.CannotLogIn : EndpointState.Down,
+            Problem = problem,
+        };
+    }
+
+    private sealed class Visit(NodeClient client)
+    {
+        public NodeClient Client => client;
+
+        public EndpointReport Facts { get; set; } = new(client.Endpoints[0], EndpointState.Down);
+
+        public string? MemberId { get; set; }
+
+        public CommandException? Refusal { get; set; }
+    }
+}

@@ -1,0 +1,62 @@
+using System.CommandLine;
+using Loom.AspNetCore.Doctor;
+using Loom.Platform;
+using Loom.Store.Inspection;
+using Loom.Store.Options;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary><c>loom doctor</c>: examines all members, and says what is wrong and how to mend it.</summary>
+internal static class DoctorCommand
+{
+    public static Command Create(CommandLineOptions common)
+    {
+        DurationOption wait = WaitOption(DoctorRpc.UsualWait);
+        Option<string[]> ignore = new("--ignore")
+        {
+            HelpName = "code,...",
+            Description = "findings to leave out, also of the exit code (loom explain lists the codes)",
+        };
+        Command command = new(
+            "doctor",
+            "Examine disks, clocks, links, limits and certificates of all members; exit code 8 for a warning, 9 for a critical finding"
+        );
+        command.AddOptions(wait, ignore);
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
+            using DoctorClient doctor = new(session, wait.Read(parsed));
+            Observations seen = await doctor.ObserveAsync();
+            DoctorReport report = new(
+                seen,
+                [.. AspNetCore.Doctor.Diagnosis.Of(seen).Where(found => !ignored.Contains(found.Check))]
+            );
+            report.Write(session.Data);
+            return report.Exit;
+        });
+    }
+
+    public static DurationOption WaitOption(TimeSpan usual) =>
+        new("--wait", "how long an endpoint or a member may take to respond, 100ms to 15s", GoDuration.Write(usual))
+        {
+            Least = DoctorRpc.ShortestWait,
+            Most = DoctorRpc.LongestWait,
+        };
+
+    private static Check[] Ignored(string[] lists) =>
+        [
+            .. lists
+                .SelectMany(list =>
+                    list.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                )
+                .Select(code => Checks.Find(code) ?? throw Unknown(code)),
+        ];
+
+    private static CommandException Unknown(string code) =>
+        CommandException.Usage(
+            $"the doctor has no code '{code}'",
+            Spelling.Nearest(code, Checks.All.Select(check => check.Code)) is { } near
+                ? $"did you mean {near}?"
+                : "loom explain lists the codes"
+        );
+}

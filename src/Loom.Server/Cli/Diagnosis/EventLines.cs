@@ -1,0 +1,42 @@
+using System.Globalization;
+using Loom.AspNetCore.Admin.Protos;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>
+/// Events as lines for a bug report. The text of an event may name a user or a key.
+/// So only events that are known to name neither keep their text. A new event loses it until it is listed.
+/// </summary>
+internal static class EventLines
+{
+    public const string LeftOut = "(text left out: it may name a key or a user)";
+
+    public static string Of(IEnumerable<CollectedEvent> events) =>
+        string.Concat(
+            events.Select(one =>
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{DateTimeOffset.FromUnixTimeMilliseconds(one.UnixMilliseconds):yyyy-MM-ddTHH:mm:ss.fffZ}\t{one.Member}\t{one.Level}\t{one.Id}\t{one.Name}\t{TextOf(one)}\n"
+                )
+            )
+        );
+
+    private static string TextOf(CollectedEvent one) =>
+        IsHarmless(one.Id) && !QuotesToken(one.Text) ? one.Text.ReplaceLineEndings(" ") : LeftOut;
+
+    /// <summary>Consensus, the store's own tasks and records, changes of the status, backups, TLS files, and connections.</summary>
+    private static bool IsHarmless(int id) =>
+        id
+            is (>= 2001 and <= 2099)
+                or (>= 3001 and <= 3015)
+                or (>= 3028 and <= 3036)
+                or (>= 3401 and <= 3411)
+                or 3413
+                or 3451
+                or (>= 3501 and <= 3506)
+                or (>= 4001 and <= 4005)
+                or 5002;
+
+    /// <summary>A member that is started with another cluster token than its directory has quotes both.</summary>
+    private static bool QuotesToken(string text) => text.Contains("token \"", StringComparison.Ordinal);
+}

@@ -1,0 +1,42 @@
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Raft;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>What may be lost from here on, by the responses of all members that <c>loom status</c> asked.</summary>
+internal static class LossSentence
+{
+    /// <param name="members">All members of the configuration.</param>
+    /// <param name="missing">The voters among them that cannot be counted on now.</param>
+    /// <param name="goal">The placement goal: where it asks for two datacenters, a commit needs voters of two.</param>
+    /// <param name="cuts">Members that do not hear each other.</param>
+    public static string Of(
+        IReadOnlyCollection<ClusterMember> members,
+        IReadOnlyCollection<ClusterMember> missing,
+        string goal,
+        params IReadOnlyCollection<CutLink> cuts
+    ) => FurtherLosses.Sentence(Configuration(members, goal), Ids(missing), noQuorum: false, cuts);
+
+    public static bool IsVoter(ClusterMember member) => member.Role == "voter";
+
+    public static Loom.Raft.Configuration Configuration(IEnumerable<ClusterMember> members, string goal) =>
+        new(
+            goal == "two-datacenters" ? PlacementGoal.TwoDatacenters : PlacementGoal.Majority,
+            [
+                .. members
+                    .OrderBy(m => m.Id)
+                    .Select(m => new Member(
+                        new MemberId(m.Id),
+                        0,
+                        m.Name,
+                        m.Datacenter,
+                        IsVoter(m) ? MemberRole.Voter : MemberRole.Standby,
+                        [],
+                        []
+                    )),
+            ],
+            []
+        );
+
+    private static MemberId[] Ids(IEnumerable<ClusterMember> members) => [.. members.Select(m => new MemberId(m.Id))];
+}

@@ -1,0 +1,116 @@
+using System.Text;
+using System.Text.Json;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Doctor;
+using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
+using Loom.Store.Inspection;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>What a running cluster says of itself. It needs no quorum.</summary>
+internal static class OnlineReport
+{
+    /// <returns>False: the archive has only the report of the doctor, which says why.</returns>
+    /// <exception cref="CommandException">No endpoint responds, or the caller is refused.</exception>
+    public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
+    {
+        using DoctorClient doctor = new(session, wait);
+        Observations seen = await doctor.ObserveAsync();
+        DoctorReport report = new(seen, AspNetCore.Doctor.Diagnosis.Of(seen));
+        if (report.Exit == ExitCode.Unreachable)
+        {
+            throw CommandException.Unreachable(
+                $"nothing was collected: {seen.Endpoints[0].Problem}",
+                "name a member that runs with --endpoints, or name stopped data directories: loom debug collect DIR"
+            );
+        }
+
+        archive.Add("doctor.txt", OutputMode.Table, report.Write);
+        archive.Add("doctor.json", OutputMode.Json, report.Write);
+        if (seen.Cluster is not { } cluster)
+        {
+            archive.Miss(
+                "everything about the members",
+                "no endpoint could gather it (see doctor.txt). Stop the members, and run: loom debug collect DIR"
+            );
+            return false;
+        }
+
+        CollectResponse? records = await RecordsAsync(archive, doctor);
+        foreach (ExaminedMember member in cluster.Members)
+        {
+            Add(archive, member, records);
+        }
+
+        return true;
+    }
+
+    private static async Task<CollectResponse?> RecordsAsync(ReportArchive archive, DoctorClient doctor)
+    {
+        try
+        {
+            CollectResponse records = await doctor.CollectAsync();
+            archive.Add("events.txt", EventLines.Of(records.Events));
+            if (records.EventsLeftOut > 0)
+            {
+                archive.Miss(Words.Count(records.EventsLeftOut, "older event"), "the archive keeps only the newest");
+            }
+
+            return records;
+        }
+        catch (CommandException failure)
+        {
+            archive.Miss("metrics and events", failure.Message);
+            return null;
+        }
+    }
+
+    private static void Add(ReportArchive archive, ExaminedMember member, CollectResponse? records)
+    {
+        if (member.Facts is not { } facts)
+        {
+            archive.Miss($"status, settings, metrics and events of {member.Name}", member.Problem ?? "no response");
+            return;
+        }
+
+        string folder = archive.NewFolder("members", member.Name);
+        archive.Add(
+            $"{folder}/version.txt",
+            $"loom {facts.Version}\n{facts.Process.Runtime}\n{facts.Process.System}\n"
+        );
+        archive.Add($"{folder}/status.json", Indented(facts.Status));
+        archive.Add(
+            $"{folder}/settings.txt",
+            Lines("LoomOptions.", facts.Settings) + Lines("--", member.Port?.Settings ?? [])
+        );
+        CollectedMetrics? metrics = records?.Metrics.FirstOrDefault(one => $"{one.MemberId:x}" == member.Id);
+        if (metrics is { Problem: "" })
+        {
+            archive.Add($"{folder}/metrics.txt", metrics.Text.ToStringUtf8());
+        }
+        else if (records is not null)
+        {
+            archive.Miss(
+                $"metrics of {member.Name}",
+                member is { Port: null, ClientUrls.Count: 0 }
+                    ? "it has no client port"
+                    : metrics?.Problem ?? "no response"
+            );
+        }
+    }
+
+    private static string Lines(string prefix, SortedDictionary<string, string> settings) =>
+        string.Concat(settings.Select(setting => $"{prefix}{setting.Key}\t{setting.Value}\n"));
+
+    private static string Indented(StatusReport status)
+    {
+        using MemoryStream bytes = new();
+        using (Utf8JsonWriter json = new(bytes, new JsonWriterOptions { Indented = true }))
+        {
+            JsonSerializer.Serialize(json, status, ReportJson.Default.StatusReport);
+        }
+
+        return Encoding.UTF8.GetString(bytes.ToArray()) + "\n";
+    }
+}

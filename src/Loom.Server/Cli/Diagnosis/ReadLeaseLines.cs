@@ -1,0 +1,47 @@
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Platform;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>What <c>loom status</c> says of read leases. It says nothing while the cluster has none.</summary>
+internal static class ReadLeaseLines
+{
+    public static IEnumerable<string> Of(StatusSurvey survey)
+    {
+        if (survey.Newest.ReadLeaseMilliseconds == 0)
+        {
+            yield break;
+        }
+
+        string duration = GoDuration.Write(TimeSpan.FromMilliseconds(survey.Newest.ReadLeaseMilliseconds));
+        string[] holders = [.. survey.Rows.Where(row => Holds(row, survey)).Select(row => row.Member.Name)];
+
+        // Only the leader knows the lease of a member that did not respond.
+        bool knowsAll = survey.Leader is not null || survey.Rows.All(row => row.Own is not null);
+        yield return (holders.Length, knowsAll) switch
+        {
+            (0, true) => $"Read leases ({duration}) are on, and no member holds one.",
+            (0, false) => $"Read leases ({duration}) are on, and no member that responded holds one.",
+            (_, true) => $"Read leases ({duration}) are held by {string.Join(", ", holders)}.",
+            _ =>
+                $"Read leases ({duration}) are held by {string.Join(", ", holders)}, and perhaps by members that did not respond.",
+        };
+
+        string[] shares = [.. survey.Responses.Where(own => own.LocalReads + own.LeaderReads > 0).Select(Share)];
+        if (shares.Length > 0)
+        {
+            yield return $"Linearizable reads of the last minute that were local: {string.Join(", ", shares)}.";
+        }
+    }
+
+    /// <summary>By the member's own word, or by the leader's. A member inside an application may have no client port.</summary>
+    public static bool Holds(StatusRow row, StatusSurvey survey) =>
+        (row.Own ?? survey.Leader)?.Members.Any(seen => seen.Id == row.Member.Id && seen.HoldsReadLease) == true;
+
+    /// <summary>Rounded down, so that 100 % means all.</summary>
+    private static string Share(ClusterStatusResponse own)
+    {
+        long all = own.LocalReads + own.LeaderReads;
+        return $"{100 * own.LocalReads / all} % of {all} on {own.Name}";
+    }
+}

@@ -1,0 +1,66 @@
+using Loom.AspNetCore.Doctor;
+using Loom.Server.Cli.Shell;
+using Loom.Store.Inspection;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>The main figures of each member, so that people see what was measured when nothing was found.</summary>
+internal static class ReportTable
+{
+    private const string Unknown = "-";
+
+    private static readonly string[] Headers =
+    [
+        "DATACENTER",
+        "MEMBER",
+        "ROLE",
+        "FREE DISK",
+        "FLUSH",
+        "MAX RTT",
+        "CLOCK",
+        "MEMORY",
+        "FILES",
+        "CERTIFICATE",
+    ];
+
+    public static void Write(DataWriter data, ClusterView cluster) =>
+        data.Table(Headers, [.. cluster.Members.Select(member => Row(member, cluster))], isWide: true);
+
+    private static string[] Row(ExaminedMember member, ClusterView cluster)
+    {
+        if (member.Facts is not { } facts)
+        {
+            string state =
+                !cluster.Down.Contains(member) ? "no response"
+                : cluster.IsMinority ? "unknown"
+                : "down";
+            return [member.Datacenter, member.Name, state, .. Enumerable.Repeat(Unknown, Headers.Length - 3)];
+        }
+
+        return
+        [
+            member.Datacenter,
+            member.Name,
+            facts.Status.Role,
+            facts.Disk is { } disk ? Words.Size(disk.FreeBytes) : Unknown,
+            facts.Flushes > 0 ? Words.Time(facts.FlushMilliseconds) : Unknown,
+            facts.Links.Max(link => link.RoundTripMilliseconds) is { } trip ? Words.Time(trip) : Unknown,
+            LinkRules.ClockAhead(facts) is { } ahead ? (ahead <= -0.05 ? "-" : "+") + Words.Time(ahead) : Unknown,
+            Words.Size(facts.Process.ResidentBytes),
+            facts.Process is { OpenFiles: { } open, FileLimit: { } limit } ? $"{open}/{limit}" : Unknown,
+            Certificate(member, facts.Time),
+        ];
+    }
+
+    /// <summary>The one that ends first.</summary>
+    private static string Certificate(ExaminedMember member, DateTimeOffset now) =>
+        SecurityRules
+            .CertificatesOf(member)
+            .Where(certificate => certificate.Problem is null)
+            .Min(certificate => (double?)(certificate.NotAfter - now).TotalMilliseconds) switch
+        {
+            null => Unknown,
+            < 0 => "expired",
+            { } left => Words.Time(left) + " left",
+        };
+}

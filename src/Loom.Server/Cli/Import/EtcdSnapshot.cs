@@ -1,0 +1,178 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using Google.Protobuf;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Platform;
+using Loom.Store.Apply;
+using Loom.Store.Commands;
+using Loom.Store.Model;
+using Loom.Store.Mvcc;
+using Loom.Store.Rules;
+using Loom.Store.State;
+using Lease = Loom.Store.State.Lease;
+
+namespace Loom.Server.Cli.Import;
+
+/// <summary>
+/// The state in a snapshot of etcd. It reads all records once and checks them, before the import changes anything.
+/// It keeps about 80 bytes for each key, and no value.
+/// </summary>
+internal sealed class EtcdSnapshot
+{
+    private const int RevisionBytes = 17;
+
+    private readonly BoltFile file;
+    private readonly Dictionary<UInt128, KeyHistory> keys = [];
+
+    /// <exception cref="InvalidDataException">The file is damaged.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The file is damaged.</exception>
+    public EtcdSnapshot(BoltFile file, Action<long> counted)
+    {
+        this.file = file;
+        Compacted = ReadCompacted(file);
+        Users = EtcdUsers.Read(file);
+        foreach ((_, ReadOnlyMemory<byte> value) in file.Bucket("lease"))
+        {
+            StoredLease lease = StoredLease.Parser.ParseFrom(value.Span);
+            Leases[lease.Id] = Math.Clamp(lease.Seconds, 1, Lease.MaxSeconds);
+        }
+
+        RecordKey next = new(MachineState.Initial.Revision, 0);
+        foreach ((ImportedRecord record, _, _) in Stored())
+        {
+            Note(record, next);
+            next = new(record.Main, record.Sub + 1);
+            counted(++Records);
+        }
+
+        Revision = Math.Max(next.Main, Compacted);
+    }
+
+    public long Revision { get; }
+
+    /// <summary>-1: never.</summary>
+    public long Compacted { get; }
+
+    public long LiveKeys { get; private set; }
+
+    /// <summary>Also those that an unfinished compaction has left.</summary>
+    public long Records { get; }
+
+    /// <summary>At most so much of the quota is needed.</summary>
+    public long StateBytes { get; private set; }
+
+    /// <summary>Of the key and value of one record.</summary>
+    public int LargestBytes { get; private set; }
+
+    /// <summary>The granted seconds by id.</summary>
+    public Dictionary<long, long> Leases { get; } = [];
+
+    public AuthState Users { get; }
+
+    /// <summary>What etcd's HashKV gives at <see cref="Revision"/>, once <see cref="Kept"/> was read to its end.</summary>
+    public uint Hash { get; private set; }
+
+    /// <summary>The records that the compaction keeps (S2), in order. The hash is of etcd's own bytes.</summary>
+    public IEnumerable<ImportedRecord> Kept()
+    {
+        uint sum = Crc32C.Append(Crc32C.Start, "key"u8);
+        foreach ((ImportedRecord record, ReadOnlyMemory<byte> place, ReadOnlyMemory<byte> pair) in Stored())
+        {
+            KeyHistory history = record.Main > Compacted ? default : keys[IdOf(record.Key.Span)];
+            if (record.Main <= Compacted && history.Survivor != new RecordKey(record.Main, record.Sub))
+            {
+                continue;
+            }
+
+            if (record.Main > Compacted || (!record.IsTombstone && (!history.HasLater || LiveKeys == 0)))
+            {
+                sum = Crc32C.Append(Crc32C.Append(sum, place.Span), pair.Span);
+            }
+
+            yield return record;
+        }
+
+        Hash = ~sum;
+    }
+
+    /// <summary>Whether the compaction has kept a record of the key. If not, an older version of it is gone in etcd.</summary>
+    public bool HasSurvivor(ReadOnlySpan<byte> key) => keys.GetValueOrDefault(IdOf(key)).Survivor.Main > 0;
+
+    private static UInt128 IdOf(ReadOnlySpan<byte> key) => XxHash128.HashToUInt128(key);
+
+    /// <summary>etcd goes on with a scheduled compaction when it starts, so that one counts.</summary>
+    private static long ReadCompacted(BoltFile file) =>
+        file.Bucket("meta")
+            .Where(pair =>
+                pair.Key.Span.SequenceEqual("scheduledCompactRev"u8)
+                || pair.Key.Span.SequenceEqual("finishedCompactRev"u8)
+            )
+            .Select(pair => PlaceOf(pair.Value.Span).Main)
+            .DefaultIfEmpty(-1)
+            .Max();
+
+    /// <summary>Big-endian main, '_', big-endian sub. A 't' follows for a tombstone.</summary>
+    private static RecordKey PlaceOf(ReadOnlySpan<byte> place) =>
+        (place.Length == RevisionBytes || place is { Length: RevisionBytes + 1 } and [.., (byte)'t'])
+        && place[8] == '_'
+        && BinaryPrimitives.ReadInt64BigEndian(place[9..]) is >= 0 and < int.MaxValue and long sub
+            ? new(BinaryPrimitives.ReadInt64BigEndian(place), (int)sub)
+            : throw new InvalidDataException("it holds a revision that is none");
+
+    private IEnumerable<(ImportedRecord Record, ReadOnlyMemory<byte> Place, ReadOnlyMemory<byte> Pair)> Stored()
+    {
+        foreach ((ReadOnlyMemory<byte> place, ReadOnlyMemory<byte> value) in file.Bucket("key"))
+        {
+            RecordKey at = PlaceOf(place.Span);
+            KeyValue pair = KeyValue.Parser.ParseFrom(value.Span);
+
+            // A restore with --bump-revision leaves a record without a key, at the compacted revision.
+            if (pair.Key.IsEmpty && at.Main <= Compacted)
+            {
+                continue;
+            }
+
+            bool isTombstone = place.Length > RevisionBytes;
+            if (!isTombstone && (pair.ModRevision != at.Main || pair.Version < 1))
+            {
+                throw new InvalidDataException($"the record of revision {at.Main} names another one");
+            }
+
+            yield return (EtcdRecord.Of(at, pair, isTombstone), place, value);
+        }
+    }
+
+    private void Note(in ImportedRecord record, RecordKey next)
+    {
+        ref KeyHistory history = ref CollectionsMarshal.GetValueRefOrAddDefault(keys, IdOf(record.Key.Span), out _);
+        bool isHistory = record.Main > Compacted;
+        if (
+            !ImportRule.IsWellFormed(record)
+            || (isHistory && !ImportRule.Follows(record, next, Compacted, (history.Create, history.Version)))
+        )
+        {
+            throw new InvalidDataException(
+                record.Key.Length > OperationLimits.MaxKeyBytes
+                    ? $"the key of revision {record.Main} is longer than {OperationLimits.MaxKeyBytes} bytes, which Loom does not take"
+                    : $"the record of revision {record.Main} does not follow from those before it"
+            );
+        }
+
+        LiveKeys += (record.IsTombstone ? 0 : 1) - (history.Version > 0 ? 1 : 0);
+        LargestBytes = Math.Max(LargestBytes, record.Key.Length + record.Value.Length);
+        StateBytes += RecordSpace.PerRecord + record.Key.Length + record.Value.Length;
+        RecordKey survivor =
+            isHistory ? history.Survivor
+            : record.IsTombstone && record.Main < Compacted ? default
+            : new(record.Main, record.Sub);
+        history = new(survivor, isHistory, record.Create, record.Version);
+    }
+
+    /// <param name="Survivor">The one record that the compaction keeps; zeros if there is none.</param>
+    /// <param name="HasLater">It has records above the compacted revision.</param>
+    /// <param name="Create">Of its newest record.</param>
+    /// <param name="Version">Of its newest record.</param>
+    [StructLayout(LayoutKind.Auto)]
+    private readonly record struct KeyHistory(RecordKey Survivor, bool HasLater, long Create, long Version);
+}

@@ -1,0 +1,135 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Server.Cli.Shell;
+
+namespace Loom.Server.Cli.Import;
+
+/// <summary>What an import reads of a running etcd.</summary>
+internal sealed class EtcdSource(RetryingClient client, CommandSession session)
+{
+    private const int LeasesAtOnce = 32;
+    private static readonly ByteString Least = ByteString.CopyFrom(0);
+
+    public RetryingClient Client => client;
+
+    /// <summary>Linearizable: the member that responds has everything up to the header's revision.</summary>
+    public async Task<ResponseHeader> HeaderAsync() => (await client.RunAsync(one => one.RangeAsync(Probe(0)))).Header;
+
+    /// <summary>The number of keys at a revision; null: it is compacted.</summary>
+    public async Task<long?> CountAsync(long revision)
+    {
+        RangeRequest all = Probe(revision);
+        all.RangeEnd = Least;
+        return (await TryRangeAsync(all))?.Count;
+    }
+
+    /// <summary>The compacted revision, if it lies in a range; else the nearest end. No call returns it cheaply.</summary>
+    public async Task<long> CompactedAsync(long low, long high)
+    {
+        if (await TryRangeAsync(Probe(Math.Max(1, low))) is not null)
+        {
+            return low;
+        }
+
+        while (low < high)
+        {
+            long middle = Math.Max(1, low + ((high - low) / 2));
+            (low, high) = await TryRangeAsync(Probe(middle)) is null ? (middle + 1, high) : (low, middle);
+        }
+
+        return high;
+    }
+
+    public Task<SnapshotFile> DownloadAsync() =>
+        client.RunAsync(async one =>
+        {
+            // So the member does not lag behind what an earlier run has imported.
+            await one.RangeAsync(Probe(0));
+            using AsyncServerStreamingCall<SnapshotResponse> call = await one.StreamAsync(
+                (invoker, options) => new Maintenance.MaintenanceClient(invoker).Snapshot(new(), options)
+            );
+            SnapshotFile file = SnapshotFile.Temporary($"the snapshot of {one.LastEndpoint}");
+            try
+            {
+                for (long length = 0; await one.NextAsync(call) is { } part; length += part.Blob.Length)
+                {
+                    await RandomAccess.WriteAsync(file.Handle, part.Blob.Memory, length);
+                    double share = length / Math.Max(1.0, length + (double)part.RemainingBytes);
+                    session.Progress.Show("reading etcd", share, ProgressLine.Mebibytes(length));
+                }
+
+                return file;
+            }
+            catch
+            {
+                file.Dispose();
+                throw;
+            }
+        });
+
+    /// <summary>The granted seconds of the leases of now. Only those that are not known yet are asked for.</summary>
+    public async Task<Dictionary<long, long>> LeasesAsync(Dictionary<long, long> known)
+    {
+        LeaseLeasesResponse all = await client.CallAsync(
+            (invoker, call) => new Lease.LeaseClient(invoker).LeaseLeasesAsync(new(), call)
+        );
+        Dictionary<long, long> leases = all
+            .Leases.Where(one => known.ContainsKey(one.ID))
+            .ToDictionary(one => one.ID, one => known[one.ID]);
+        foreach (LeaseStatus[] some in all.Leases.Where(one => !known.ContainsKey(one.ID)).Chunk(LeasesAtOnce))
+        {
+            foreach (LeaseTimeToLiveResponse lease in await Task.WhenAll(some.Select(one => LeaseAsync(one.ID))))
+            {
+                if (lease.GrantedTTL > 0)
+                {
+                    leases[lease.ID] = lease.GrantedTTL;
+                }
+            }
+        }
+
+        return leases;
+    }
+
+    /// <summary>The revision counts changes of users and roles, but not the enabling. Null: etcd 3.4 does not tell it.</summary>
+    public async Task<(long Revision, bool IsEnabled)?> AuthAsync()
+    {
+        try
+        {
+            AuthStatusResponse status = await client.CallAsync(
+                (invoker, call) => new Auth.AuthClient(invoker).AuthStatusAsync(new(), call)
+            );
+            return (Math.Max(1, (long)status.AuthRevision), status.Enabled);
+        }
+        catch (CommandException exception) when (exception.IsUnimplemented)
+        {
+            return null;
+        }
+    }
+
+    private static RangeRequest Probe(long revision) =>
+        new()
+        {
+            Key = Least,
+            CountOnly = true,
+            Revision = revision,
+        };
+
+    private Task<LeaseTimeToLiveResponse> LeaseAsync(long id) =>
+        client.CallAsync(
+            (invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id }, call)
+        );
+
+    private async Task<RangeResponse?> TryRangeAsync(RangeRequest request)
+    {
+        try
+        {
+            return await client.RunAsync(one => one.RangeAsync(request));
+        }
+        catch (CommandException exception) when (exception.Message == EtcdError.Compacted)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,196 @@
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Loom.AspNetCore.Admin.Protos;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Store;
+using Loom.Store.Commands;
+using Loom.Store.Mvcc;
+using ImportService = Loom.AspNetCore.Admin.Protos.Import.ImportClient;
+
+namespace Loom.Server.Cli.Import;
+
+/// <summary>The cluster of Loom, for one run of an import. It gathers records into steps, and has one step under way.</summary>
+internal sealed class ImportTarget(RetryingClient client)
+{
+    /// <summary>What a step takes beside its records, with the longest name of a caller.</summary>
+    public const int FrameBytes = 512;
+
+    private const int StepBytes = 1 << 20;
+    private const int LeaseBytes = 20;
+
+    private List<ImportedRecord> records = [];
+    private Task underWay = Task.CompletedTask;
+    private int bytes;
+    private int maxBytes;
+
+    public RetryingClient Client => client;
+
+    public long Run { get; } = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8));
+
+    public bool HasBegun { get; private set; }
+
+    /// <summary>The place behind the last record that the cluster has, or that is on its way.</summary>
+    public RecordKey Next { get; private set; }
+
+    /// <summary>The source's compacted revision, which goes with each step.</summary>
+    public long Compacted { get; set; } = -1;
+
+    public static bool IsRefusal(CommandException exception) =>
+        exception.Code == LoomError.NameOf(LoomErrorCode.ImportRefused);
+
+    public static bool AsksForUser(CommandException exception) =>
+        (
+            (LoomErrorCode[])
+                [
+                    LoomErrorCode.AuthenticationRequired,
+                    LoomErrorCode.AuthenticationFailed,
+                    LoomErrorCode.InvalidToken,
+                    LoomErrorCode.PermissionDenied,
+                ]
+        ).Any(code => exception.Code == LoomError.NameOf(code));
+
+    /// <exception cref="TakenOverException">This run has begun, and another one has taken over.</exception>
+    public async Task<ImportStatusResponse> StatusAsync()
+    {
+        try
+        {
+            ImportStatusResponse status = await client.CallAsync(
+                (invoker, call) => new ImportService(invoker).StatusAsync(new(), call)
+            );
+            return !HasBegun || (status.Running && status.Run == Run) ? status : throw new TakenOverException();
+        }
+        catch (CommandException exception) when (exception.IsUnimplemented)
+        {
+            throw CommandException.Usage(
+                $"{string.Join(',', client.Current.Endpoints)} is no node of Loom, or an older one. Nothing was changed",
+                "name Loom with --endpoints, and etcd with --from"
+            );
+        }
+    }
+
+    /// <summary>From now on the cluster takes only this run's steps.</summary>
+    public async Task<ImportStatusResponse> BeginAsync(ulong source)
+    {
+        await ApplyAsync(new ImportBegin(Run, source));
+        HasBegun = true;
+        ImportStatusResponse status = await StatusAsync();
+        Next = new(status.Revision, status.NextSub);
+        maxBytes = Math.Min(StepBytes, status.MaxStepBytes - FrameBytes);
+        return status;
+    }
+
+    /// <summary>A record that the cluster has already is passed over.</summary>
+    public async ValueTask AddAsync(ImportedRecord record)
+    {
+        if (new RecordKey(record.Main, record.Sub).CompareTo(Next) < 0)
+        {
+            return;
+        }
+
+        int size = ImportedRecord.OverheadBytes + record.Key.Length + record.Value.Length;
+        if (records.Count == ImportStepCodec.MaxItems || (records.Count > 0 && bytes + size > maxBytes))
+        {
+            await SendAsync();
+        }
+
+        records.Add(record);
+        bytes += size;
+        Next = new(record.Main, record.Sub + 1);
+    }
+
+    /// <summary>Returns when all records are acknowledged.</summary>
+    public async Task FlushAsync()
+    {
+        if (records.Count > 0)
+        {
+            await SendAsync();
+        }
+
+        await underWay;
+    }
+
+    /// <summary>Compacts the cluster at <see cref="Compacted"/>, which may lie above its last record.</summary>
+    public async Task CompactAsync()
+    {
+        await FlushAsync();
+        await ApplyAsync(new ImportRecords(Run, Compacted, []));
+        Next = Compacted > Next.Main ? new(Compacted, 0) : Next;
+    }
+
+    public async Task GrantAsync(IEnumerable<KeyValuePair<long, long>> leases)
+    {
+        int count = Math.Clamp(maxBytes / LeaseBytes, 1, ImportStepCodec.MaxItems);
+        foreach (ImportedLease[] some in leases.Select(one => new ImportedLease(one.Key, one.Value)).Chunk(count))
+        {
+            await ApplyAsync(new ImportLeases(Run, some));
+        }
+    }
+
+    public Task FinishAsync(long revision, byte[] users) => ApplyAsync(new ImportFinish(Run, revision, users));
+
+    /// <summary>The live keys that match.</summary>
+    public async Task<List<ByteString>> KeysAsync(Func<ByteString, bool> which)
+    {
+        List<ByteString> found = [];
+        ImportKeysRequest request = new();
+        while (
+            await client.CallAsync((invoker, call) => new ImportService(invoker).KeysAsync(request, call))
+                is { Keys: [.., var last] } page
+        )
+        {
+            found.AddRange(page.Keys.Where(which));
+            request.After = last;
+        }
+
+        return found;
+    }
+
+    /// <summary>etcd's HashKV. It reads the whole state, so it gets more time than other calls.</summary>
+    public async Task<uint> HashAsync(long revision)
+    {
+        HashKVResponse response = await client.CallAsync(
+            (invoker, call) =>
+                new Maintenance.MaintenanceClient(invoker).HashKVAsync(
+                    new HashKVRequest { Revision = revision },
+                    call.WithDeadline(DateTime.UtcNow + TimeSpan.FromMinutes(10))
+                )
+        );
+        return response.Hash;
+    }
+
+    public async Task<uint> HashAboveAsync(long revision) =>
+        (
+            await client.CallAsync(
+                (invoker, call) => new ImportService(invoker).HashAsync(new() { Above = revision }, call)
+            )
+        ).Hash;
+
+    private async Task SendAsync()
+    {
+        await underWay;
+        underWay = ApplyAsync(new ImportRecords(Run, Compacted, records));
+        (records, bytes) = (new(records.Count), 0);
+    }
+
+    private async Task ApplyAsync(ImportStep step)
+    {
+        ImportApplyRequest request = new() { Step = UnsafeByteOperations.UnsafeWrap(CommandWriter.Encode(step)) };
+        try
+        {
+            await client.CallAsync((invoker, call) => new ImportService(invoker).ApplyAsync(request, call));
+        }
+        catch (CommandException exception) when (step is ImportRecords or ImportLeases && IsRefusal(exception))
+        {
+            await StatusAsync();
+            throw;
+        }
+        catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.NoSpace))
+        {
+            // The member advises deletes and a compaction, which an import refuses.
+            throw CommandException.Failure(
+                "the cluster has no space for more of etcd's data. What was copied stays",
+                "see loom status; free disk space or run loom config set quota SIZE, and then run the import again"
+            );
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Loom.Server.Cli.Shell;
+using Loom.Store.Snapshots;
+using Microsoft.Win32.SafeHandles;
+
+namespace Loom.Server.Cli.Import;
+
+/// <summary>A snapshot of etcd on this machine: a bbolt database, and the SHA-256 of it behind.</summary>
+/// <param name="file">Closed with this.</param>
+/// <param name="name">For messages.</param>
+internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposable
+{
+    public SafeFileHandle Handle => file;
+
+    /// <summary>Tells this file from others, once it was read.</summary>
+    public ulong Id { get; private set; }
+
+    public static SnapshotFile Open(string path)
+    {
+        using (FileStream probe = File.OpenRead(path))
+        {
+            if (!probe.CanSeek)
+            {
+                throw CommandException.Usage($"{path} is a pipe. Nothing was changed", "save the snapshot as a file");
+            }
+        }
+
+        return new(File.OpenHandle(path), path);
+    }
+
+    /// <summary>A file without a name, so that no secret stays behind when the process is killed.</summary>
+    public static SnapshotFile Temporary(string name)
+    {
+        string path = Path.GetTempFileName();
+        SafeFileHandle file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
+        File.Delete(path);
+        return new(file, name);
+    }
+
+    /// <summary>Checks the hash and every record.</summary>
+    /// <exception cref="CommandException">The file is damaged, or is no snapshot of etcd.</exception>
+    public EtcdSnapshot Read(bool needsHash, CommandSession session)
+    {
+        try
+        {
+            long length = RandomAccess.GetLength(file);
+            RefuseBackupOfLoom();
+            BoltFile database = new(file);
+            bool hasHash = length % BackupArchive.Alignment == BackupArchive.DigestBytes;
+            if (needsHash && !hasHash)
+            {
+                throw CommandException.Failure(
+                    $"{name} does not end with a hash, so damage would not show. Nothing was changed",
+                    "use a file of etcdctl snapshot save; for member/snap/db of a stopped etcd, add --skip-hash-check"
+                );
+            }
+
+            CheckHash(hasHash ? length - BackupArchive.DigestBytes : length, hasHash, session);
+            return new EtcdSnapshot(database, count => Count(count, session));
+        }
+        catch (Exception exception) when (exception is InvalidDataException or InvalidProtocolBufferException)
+        {
+            string why = exception is InvalidDataException ? exception.Message : "a record cannot be decoded";
+            throw CommandException.Failure(
+                $"{name} cannot be imported: {why}. Nothing was changed",
+                "take another snapshot with etcdctl snapshot save, from another member if this happens again"
+            );
+        }
+    }
+
+    public void Dispose() => file.Dispose();
+
+    private static void Count(long records, CommandSession session)
+    {
+        if (records % 4096 == 0)
+        {
+            session.CancellationToken.ThrowIfCancellationRequested();
+            session.Progress.Show("checking records", null, $"{records}");
+        }
+    }
+
+    private void RefuseBackupOfLoom()
+    {
+        Span<byte> start = stackalloc byte[4];
+        if (RandomAccess.Read(file, start, 0) == start.Length && start.SequenceEqual(BackupArchive.MagicBytes))
+        {
+            throw CommandException.Failure(
+                $"{name} is of Loom, not of etcd. Nothing was changed",
+                "loom backup save and loom backup restore copy a cluster of Loom"
+            );
+        }
+    }
+
+    private void CheckHash(long length, bool hasHash, CommandSession session)
+    {
+        using IncrementalHash hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        byte[] buffer = new byte[1 << 20];
+        for (long at = 0; at < length; )
+        {
+            session.CancellationToken.ThrowIfCancellationRequested();
+            session.Progress.Show("checking the hash", (double)at / length, ProgressLine.Mebibytes(at));
+            int got = RandomAccess.Read(file, buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - at)), at);
+            hash.AppendData(buffer, 0, got);
+            at += got > 0 ? got : throw new InvalidDataException("it ends too early");
+        }
+
+        byte[] computed = hash.GetHashAndReset();
+        Id = BinaryPrimitives.ReadUInt64BigEndian(computed);
+        if (hasHash && !computed.AsSpan().SequenceEqual(buffer.AsSpan(0, RandomAccess.Read(file, buffer, length))))
+        {
+            throw new InvalidDataException("it is damaged, because its hash does not match");
+        }
+    }
+}

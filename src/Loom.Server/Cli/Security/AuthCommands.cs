@@ -1,0 +1,90 @@
+using System.CommandLine;
+using System.Security.Cryptography.X509Certificates;
+using Loom.AspNetCore.Etcd.Protos;
+using Loom.Server.Errors;
+using static Loom.Server.Cli.Security.AuthCalls;
+
+namespace Loom.Server.Cli.Security;
+
+/// <summary><c>loom auth</c>.</summary>
+internal static class AuthCommands
+{
+    public static Command Create(CommandLineOptions common) =>
+        new("auth", "Turn authentication on or off")
+        {
+            Enable(common),
+            common.SetAction(new("disable", "Let every caller do everything; users and roles stay"), DisableAsync),
+            common.SetAction(new("status", "Say whether authentication is enabled"), StatusAsync),
+        };
+
+    /// <summary>Each step may be repeated, so a command that was cut off is simply run again.</summary>
+    private static Command Enable(CommandLineOptions common)
+    {
+        Option<bool> none = new("--no-password") { Description = "only a client certificate names a new root" };
+        Command command = new(
+            "enable",
+            "Refuse calls without a user; adds the user root if there is none, and else keeps its password"
+        )
+        {
+            none,
+        };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            AuthUserListResponse all = await session.ReadAuthAsync((auth, call) => auth.UserListAsync(new(), call));
+            if (all.Users.Contains(Root))
+            {
+                // Also with --quiet. Standard input is not read: it may be the rest of a script, or never end.
+                await session.Context.Error.WriteLineAsync(
+                    "warning: the user root exists already, and its password is not changed"
+                );
+            }
+            else
+            {
+                string? password = parsed.GetValue(none) ? null : NewPassword.Read(session, Root);
+                if (password is null)
+                {
+                    RequireCertificateOfRoot(session);
+                }
+
+                await session.WriteAuthAsync((auth, call) => auth.UserAddAsync(NewUser(Root, password), call));
+            }
+
+            await session.WriteAuthAsync(
+                (auth, call) => auth.UserGrantRoleAsync(new() { User = Root, Role = Root }, call)
+            );
+            await session.WriteAuthAsync((auth, call) => auth.AuthEnableAsync(new(), call));
+            return Write(session, isEnabled: true);
+        });
+    }
+
+    /// <summary>A root with neither a password nor a certificate would lock the operator out.</summary>
+    private static void RequireCertificateOfRoot(CommandSession session)
+    {
+        X509Certificate2? shown = session.Client.Tls.Handshakes.Certificate;
+        if (
+            shown?.GetNameInfo(X509NameType.SimpleName, forIssuer: false) != Root
+            || !session.Client.IsSecure(session.Client.LastEndpoint!)
+        )
+        {
+            throw CommandException.Usage(
+                "this call shows no certificate of root, so --no-password would lock you out. Nothing was changed",
+                "leave --no-password out, or call with root's certificate: --certs loom-certs/root"
+            );
+        }
+    }
+
+    private static async Task<int> DisableAsync(ParseResult parsed, CommandSession session)
+    {
+        await session.WriteAuthAsync((auth, call) => auth.AuthDisableAsync(new(), call));
+        return Write(session, isEnabled: false);
+    }
+
+    private static async Task<int> StatusAsync(ParseResult parsed, CommandSession session) =>
+        Write(session, (await session.ReadAuthAsync((auth, call) => auth.AuthStatusAsync(new(), call))).Enabled);
+
+    private static int Write(CommandSession session, bool isEnabled)
+    {
+        session.Data.LineOrJson($"authentication is {(isEnabled ? "enabled" : "disabled")}", new AuthOutput(isEnabled));
+        return ExitCode.Ok;
+    }
+}

@@ -1,0 +1,49 @@
+using System.Globalization;
+using System.Security.Cryptography.X509Certificates;
+using Loom.Server.Certificates;
+using Loom.Server.Cli.Shell;
+
+namespace Loom.Server.Cli.Security;
+
+internal sealed record CertificateOutput(string File, string Name, string Expires, IReadOnlyList<string> Hosts)
+    : IJsonOutput;
+
+internal sealed record CertificateListOutput(IEnumerable<CertificateOutput> Certificates) : IJsonOutput;
+
+/// <summary>Writes what the files of a CA's folder say.</summary>
+internal static class CertificateTable
+{
+    /// <param name="data">Where to.</param>
+    /// <param name="path">The folder of the CA.</param>
+    /// <param name="names">Members and clients. Null: all, and the CAs.</param>
+    public static void Write(DataWriter data, string path, IReadOnlyList<string>? names = null)
+    {
+        using AuthorityFolder authority = new(path);
+        string[] authorities = names is null ? [CertificateFiles.Ca, CertificateFiles.PeerCa] : [];
+        data.Records<CertificateOutput, CertificateOutput>(
+            [
+                .. authorities.Select(pair => Read(path, pair)),
+                .. (names ?? authority.Names).SelectMany(name =>
+                    authority.PairsOf(name).Select(pair => Read(Path.Combine(path, name), pair))
+                ),
+            ],
+            one => one,
+            items => new CertificateListOutput(items),
+            ["FILE", "EXPIRES", "HOSTS"],
+            one => [one.File, one.Expires, string.Join(',', one.Hosts)],
+            isWide: true
+        );
+    }
+
+    private static CertificateOutput Read(string folder, string pair)
+    {
+        string file = CertificateFiles.Certificate(folder, pair);
+        using X509Certificate2 certificate = X509CertificateLoader.LoadCertificateFromFile(file);
+        return new(
+            file,
+            certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false),
+            certificate.NotAfter.ToUniversalTime().ToString("s", CultureInfo.InvariantCulture) + "Z",
+            Issuer.HostsOf(certificate)
+        );
+    }
+}

@@ -1,0 +1,77 @@
+using System.Collections;
+using Loom.Server.Configuration;
+
+namespace Loom.Server.Cli.Shell;
+
+/// <summary>
+/// Decides among flags, variables and contexts. The order is: flags, a named context, variables, the current context.
+/// The current context counts only if nothing else names endpoints, so its password never goes to another cluster.
+/// </summary>
+internal static class ContextChoice
+{
+    /// <param name="flags">What the command line says.</param>
+    /// <param name="flag">The value of <c>--context</c>.</param>
+    /// <param name="environment">The variables. They also say where the file of contexts is.</param>
+    /// <returns>The settings, and the name of the context that has a part in them.</returns>
+    /// <exception cref="CommandException">The context does not exist, or the sources contradict each other.</exception>
+    public static (Connection Connection, string? Context) Resolve(
+        Connection flags,
+        string? flag,
+        IDictionary environment
+    )
+    {
+        Connection variables = Variables(environment);
+        if (Named(flags, flag, environment) is { } name)
+        {
+            // Variables may be left over from work with another cluster. Only the password may stay out of the file.
+            Connection context = WithPassword(new ContextFile(environment).Read().Find(name), environment);
+            return (WithPassword(flags.OverContext(context), environment), name);
+        }
+
+        Connection given = flags.Over(variables);
+        return given.Endpoints is null && new ContextFile(environment).Read() is { Current: { } current } all
+            ? (given.OverContext(all.Find(current)), current)
+            : (given, null);
+    }
+
+    /// <summary>Null for an empty text, too.</summary>
+    public static string? Text(object? value) => value is string { Length: > 0 } text ? text : null;
+
+    private static Connection WithPassword(Connection connection, IDictionary environment) =>
+        connection.User is { } user && !user.Contains(':', StringComparison.Ordinal)
+            ? connection.Over(new() { Password = Text(environment["LOOM_PASSWORD"]) })
+            : connection;
+
+    private static string? Named(Connection flags, string? flag, IDictionary environment)
+    {
+        if (flag is not null)
+        {
+            // An empty one comes from a variable of a script that was not set. It must not mean "any cluster".
+            return flag;
+        }
+
+        string? variable = Text(environment["LOOM_CONTEXT"]);
+        return variable is not null && flags.Endpoints is null && Text(environment["LOOM_ENDPOINTS"]) is not null
+            ? throw CommandException.Usage(
+                "LOOM_CONTEXT and LOOM_ENDPOINTS are both set, and may name different clusters",
+                "unset one of them, or write --context NAME"
+            )
+            : variable;
+    }
+
+    /// <summary>LOOM_*, else etcdctl's variable of that name.</summary>
+    private static Connection Variables(IDictionary environment)
+    {
+        string? Of(string name) => Text(environment["LOOM_" + name]) ?? Text(environment["ETCDCTL_" + name]);
+        return new Connection
+        {
+            Endpoints = Of("ENDPOINTS"),
+            Cacert = Of("CACERT"),
+            Cert = Of("CERT"),
+            Key = Of("KEY"),
+            InsecureSkipTlsVerify = SettingSources.ParseBoolean(Of("INSECURE_SKIP_TLS_VERIFY") ?? ""),
+            User = Of("USER"),
+            Password = Of("PASSWORD"),
+        }.OverFolder(Text(environment["LOOM_CERTS"]));
+    }
+}

@@ -1,0 +1,232 @@
+using System.CommandLine;
+using Loom.Server.Cli.Client;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Shell;
+
+/// <summary><c>loom context</c>: names for clusters. No command here asks a member, and none shows a password.</summary>
+internal sealed class ContextCommands(CommandLineOptions common, CommandContext process)
+{
+    private const int MaxNameLength = 64;
+
+    private readonly ContextFile file = new(process.Environment);
+
+    public static Command Create(CommandLineOptions common, CommandContext process)
+    {
+        ContextCommands commands = new(common, process);
+        return new Command("context", "Keep the endpoints, certificates and user of each cluster under a name")
+        {
+            commands.Add(),
+            commands.Use(),
+            commands.List(),
+            commands.Show(),
+            commands.Remove(),
+        };
+    }
+
+    /// <summary>For the Tab key, which reports no errors.</summary>
+    public static IEnumerable<string> Names(CommandContext process)
+    {
+        try
+        {
+            return new ContextFile(process.Environment).Read().Contexts.Keys;
+        }
+        catch (CommandException)
+        {
+            return [];
+        }
+    }
+
+    private Command Add()
+    {
+        Argument<string> name = new("name") { Description = "letters, digits, and . _ -" };
+        Option<bool> force = new("--force") { Description = "replace a context of that name" };
+        Command command = new("add", "Save --endpoints, the certificates and --user under a name") { name, force };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            string added = Checked(parsed.GetValue(name)!);
+            Connection connection = ToKeep(common.Flags(parsed));
+            await file.ChangeAsync(list =>
+                list.Contexts[added] =
+                    parsed.GetValue(force) || !list.Contexts.ContainsKey(added)
+                        ? connection
+                        : throw CommandException.Failure(
+                            $"the context '{added}' exists already",
+                            "write --force to replace it"
+                        )
+            );
+            if (connection.Password is not null)
+            {
+                session.Note($"note: the password is saved as plain text in {file.Location}");
+            }
+
+            session.Note($"note: write --context {added}, or make it the default: loom context use {added}");
+            return ExitCode.Ok;
+        });
+    }
+
+    private Command Use()
+    {
+        Argument<string?> name = Known("the context", ArgumentArity.ZeroOrOne);
+        Option<bool> none = new("--none") { Description = "have no current context" };
+        Command command = new("use", "Make a context the current one") { name, none };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            string? chosen = parsed.GetValue(name);
+            if (chosen is null != parsed.GetValue(none))
+            {
+                throw CommandException.Usage("use needs a name or --none", "write one of the two");
+            }
+
+            await file.ChangeAsync(list =>
+            {
+                _ = chosen is null ? null : list.Find(chosen);
+                list.Current = chosen;
+            });
+            foreach (string variable in (string[])["LOOM_CONTEXT", "LOOM_ENDPOINTS", "ETCDCTL_ENDPOINTS"])
+            {
+                if (ContextChoice.Text(process.Environment[variable]) is not null)
+                {
+                    session.Note($"note: {variable} is set, and wins over the current context");
+                }
+            }
+
+            return ExitCode.Ok;
+        });
+    }
+
+    private Command List()
+    {
+        Command command = new("list", "List the contexts; * marks the current one");
+        return common.SetAction(command, (_, session) =>
+        {
+            ContextList list = file.Read();
+            session.Data.Records(
+                [.. list.Contexts.OrderBy(pair => pair.Key, StringComparer.Ordinal)],
+                pair => Json(pair.Key, pair.Value, pair.Key == list.Current),
+                items => new ContextListOutput(items),
+                ["NAME", "CURRENT", "ENDPOINTS", "USER"],
+                pair => [pair.Key, pair.Key == list.Current ? "*" : "", pair.Value.Endpoints!, UserOf(pair.Value) ?? ""]
+            );
+            return Task.FromResult(ExitCode.Ok);
+        });
+    }
+
+    private Command Show()
+    {
+        Argument<string?> name = Known("without it: what a command would use now", ArgumentArity.ZeroOrOne);
+        Command command = new("show", "Show a context, or the settings that are in force") { name };
+        return common.SetAction(command, (parsed, session) =>
+        {
+            (Connection connection, string? shown) = parsed.GetValue(name) is { } asked
+                ? (file.Read().Find(asked), asked)
+                : common.Resolve(parsed);
+            if (session.Data.IsJson)
+            {
+                session.Data.Json(Json(shown, connection, isCurrent: null));
+            }
+            else
+            {
+                foreach ((string fact, string? text) in Facts(shown, connection).Where(fact => fact.Text is not null))
+                {
+                    session.Data.Fact(fact, text!);
+                }
+            }
+
+            return Task.FromResult(ExitCode.Ok);
+        });
+    }
+
+    private Command Remove()
+    {
+        Argument<string?> name = Known("the context", ArgumentArity.ExactlyOne);
+        Command command = new("remove", "Forget a context; the cluster is not changed") { name };
+        return common.SetAction(command, async (parsed, session) =>
+        {
+            string removed = parsed.GetValue(name)!;
+            bool wasCurrent = false;
+            await file.ChangeAsync(list =>
+            {
+                _ = list.Find(removed);
+                list.Contexts.Remove(removed);
+                wasCurrent = list.Current == removed;
+                list.Current = wasCurrent ? null : list.Current;
+            });
+            if (wasCurrent)
+            {
+                session.Note($"note: no context is current now, so commands go to {NodeClient.DefaultEndpoint}");
+            }
+
+            return ExitCode.Ok;
+        });
+    }
+
+    private Argument<string?> Known(string help, ArgumentArity arity)
+    {
+        Argument<string?> name = new("name")
+        {
+            Description = help,
+            Arity = arity,
+            HelpName = "name",
+        };
+        name.CompletionSources.Add(_ => Names(process));
+        return name;
+    }
+
+    private static string Checked(string name) =>
+        name.Length is > 0 and <= MaxNameLength
+        && char.IsAsciiLetterOrDigit(name[0])
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
+            ? name
+            : throw CommandException.Usage(
+                $"'{name}' cannot be the name of a context",
+                $"write up to {MaxNameLength} letters, digits, and . _ -, such as prod-eu"
+            );
+
+    /// <summary>Checks the flags as a command would, and makes them independent of the current directory.</summary>
+    private static Connection ToKeep(Connection flags)
+    {
+        _ = NodeClient.ParseEndpoints(flags.Endpoints ?? "");
+        _ = ClientTls.Of(flags.Cacert ?? "", flags.Cert ?? "", flags.Key ?? "", skipVerify: false);
+        _ = Login.Of(flags.User ?? "", flags.Password ?? "", _ => "");
+        static string? Full(string? path) => path is null ? null : Path.GetFullPath(path);
+        return flags with
+        {
+            Cacert = Full(flags.Cacert),
+            Cert = Full(flags.Cert),
+            Key = Full(flags.Key),
+            User = UserOf(flags),
+            Password = PasswordOf(flags),
+        };
+    }
+
+    private static string? UserOf(Connection connection) => connection.User?.Split(':')[0];
+
+    private static string? PasswordOf(Connection connection) =>
+        connection.Password ?? connection.User?.Split(':', 2).ElementAtOrDefault(1);
+
+    private static (string Name, string? Text)[] Facts(string? name, Connection connection) =>
+        [
+            ("context", name),
+            ("endpoints", connection.Endpoints ?? NodeClient.DefaultEndpoint),
+            ("cacert", connection.Cacert),
+            ("cert", connection.Cert),
+            ("key", connection.Key),
+            ("tls", connection.InsecureSkipTlsVerify == true ? "any certificate is accepted" : null),
+            ("user", UserOf(connection)),
+            ("password", PasswordOf(connection) is null ? null : "(hidden)"),
+        ];
+
+    private static ContextOutput Json(string? name, Connection connection, bool? isCurrent) =>
+        new(
+            name,
+            NodeClient.ParseEndpoints(connection.Endpoints ?? NodeClient.DefaultEndpoint),
+            connection.Cacert,
+            connection.Cert,
+            connection.Key,
+            connection.InsecureSkipTlsVerify == true,
+            UserOf(connection),
+            HasPassword: PasswordOf(connection) is not null,
+            isCurrent
+        );
+}

@@ -1,0 +1,18 @@
+using System.Text.Json.Serialization;
+
+namespace Loom.Server.Cli.Shell;
+
+/// <summary>Only a list says whether a context is the current one.</summary>
+internal sealed record ContextOutput(
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Name,
+    IEnumerable<string> Endpoints,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Cacert,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Cert,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Key,
+    bool InsecureSkipTlsVerify,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? User,
+    bool HasPassword,
+    bool? Current
+) : IJsonOutput;
+
+internal sealed record ContextListOutput(IEnumerable<ContextOutput> Contexts) : IJsonOutput;

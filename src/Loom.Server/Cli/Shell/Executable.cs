@@ -1,0 +1,37 @@
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Shell;
+
+/// <summary>A program of the user, with its arguments.</summary>
+/// <param name="Name">As the user wrote it.</param>
+/// <param name="File">What is started.</param>
+/// <param name="Arguments">Passed on unchanged.</param>
+internal sealed record Executable(string Name, string File, string[] Arguments)
+{
+    private const UnixFileMode Runnable =
+        UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    /// <summary>Looks for it as a shell does. .NET would look beside loom and in the current directory before PATH.</summary>
+    /// <exception cref="CommandException">There is no such program.</exception>
+    public static Executable Find(string[] words)
+    {
+        string name = words[0];
+        string? file =
+            OperatingSystem.IsWindows() ? name
+            : name.Contains('/', StringComparison.Ordinal) ? (Path.Exists(name) ? Path.GetFullPath(name) : null)
+            : (Environment.GetEnvironmentVariable("PATH") ?? "/usr/bin:/bin")
+                .Split(':', StringSplitOptions.RemoveEmptyEntries)
+                .Select(directory => Path.GetFullPath(Path.Combine(directory, name)))
+                .FirstOrDefault(IsRunnable);
+        return file is null
+            ? throw new CommandException(
+                ExitCode.ProgramNotFound,
+                $"there is no program '{name}'",
+                "write its path; for a line of shell code, write: -- sh -c 'LINE'"
+            )
+            : new Executable(name, file, words[1..]);
+    }
+
+    private static bool IsRunnable(string file) =>
+        new FileInfo(file) is { Exists: true } found && (found.UnixFileMode & Runnable) != 0;
+}

@@ -1,0 +1,41 @@
+using System.CommandLine;
+using Loom.Server.Errors;
+
+namespace Loom.Server.Cli.Shell;
+
+/// <summary><c>loom manual DIRECTORY</c>: writes the man pages of this very program. Hidden: it is for packagers.</summary>
+internal static class ManualCommand
+{
+    public static Command Create(CommandContext context)
+    {
+        Argument<string> directory = new("directory") { Description = "where the pages go; it must exist" };
+        Option<string> date = new("--date") { Description = "the date at the foot of each page, as 2026-12-31" };
+        Command command = new("manual", "Write the man pages") { Hidden = true };
+        command.Arguments.Add(directory);
+        command.Options.Add(date);
+        command.SetAction(parsed =>
+        {
+            string folder = parsed.GetRequiredValue(directory);
+            ManualPages pages = new(parsed.RootCommandResult.Command, parsed.GetValue(date) ?? "");
+            try
+            {
+                foreach ((string file, string text) in pages.All())
+                {
+                    File.WriteAllText(Path.Combine(folder, file), text);
+                }
+            }
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            {
+                ErrorText.Write(
+                    context.Error,
+                    $"not all pages were written to {folder}: {exception.Message}",
+                    "name a directory that exists, and in which this user may write"
+                );
+                return ExitCode.Failure;
+            }
+
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+}

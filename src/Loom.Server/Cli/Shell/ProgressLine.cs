@@ -1,0 +1,72 @@
+using System.Globalization;
+
+namespace Loom.Server.Cli.Shell;
+
+/// <summary>
+/// A progress bar: one line of standard error that is drawn again and again. It neither hides nor moves the cursor, so
+/// a command that is killed leaves the terminal as it was.
+/// </summary>
+/// <param name="error">Standard error.</param>
+/// <param name="columns">The width of its terminal; 0: nothing is drawn.</param>
+internal sealed class ProgressLine(TextWriter error, Func<int> columns)
+{
+    private const int Cells = 20;
+    private const int PauseMilliseconds = 100;
+    private const string EraseRest = "\e[K";
+
+    private readonly Lock gate = new();
+    private string? shown;
+    private long shownAt;
+
+    public static string Mebibytes(long bytes) =>
+        string.Create(CultureInfo.InvariantCulture, $"{bytes / (1024.0 * 1024):0.0} MiB");
+
+    /// <summary>Draws the line, at most ten times a second while the step stays the same.</summary>
+    /// <param name="step">What is being done.</param>
+    /// <param name="share">From 0 to 1; null: not known.</param>
+    /// <param name="detail">Stands behind the bar.</param>
+    public void Show(string step, double? share, string detail = "")
+    {
+        lock (gate)
+        {
+            long now = Environment.TickCount64;
+            if ((step == shown && now - shownAt < PauseMilliseconds) || columns() is not (> 1 and int width))
+            {
+                return;
+            }
+
+            (shown, shownAt) = (step, now);
+            string line = $"{step}{(share is { } known ? Bar(Math.Clamp(known, 0, 1)) : "")} {detail}";
+
+            // A line that wraps cannot be drawn again.
+            error.Write($"\r{line[..Math.Min(line.Length, width - 1)]}{EraseRest}");
+            error.Flush();
+        }
+    }
+
+    /// <summary>For work that reports its share itself.</summary>
+    public IProgress<double> Of(string step) => new Step(this, step);
+
+    /// <summary>Removes the line. Call it before anything else is written to the terminal.</summary>
+    public void Clear()
+    {
+        lock (gate)
+        {
+            if (shown is not null)
+            {
+                shown = null;
+                error.Write("\r" + EraseRest);
+                error.Flush();
+            }
+        }
+    }
+
+    private static string Bar(double share) =>
+        $" [{new string('#', (int)(share * Cells)).PadRight(Cells, '-')}] {(int)(share * 100), 3}%";
+
+    // Not Progress<T>: it reports later, on another thread, perhaps after the line was cleared.
+    private sealed class Step(ProgressLine line, string step) : IProgress<double>
+    {
+        public void Report(double value) => line.Show(step, value);
+    }
+}
