@@ -1,4 +1,4 @@
-# Alert rules for Loom (docs/operate/alerts.md). Scrape each cluster as a job of its own, with "loom" in its name.
+# Alert rules for Loom (docs/operate/prometheus.md). Scrape each cluster as a job of its own, with "loom" in its name.
 # critical: clients fail now. warning: they will, if the cause stays. alerts.test.yml tests each rule.
 groups:
   - name: loom

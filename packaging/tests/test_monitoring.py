@@ -36,7 +36,7 @@ class Monitoring(Case):
         tests = (MONITORING / "alerts.test.yml").read_text()
         self.assertEqual(set(re.findall(r"alertname: (\w+), eval_time: \w+, exp_alerts: \[\]", tests)), alerts)
         self.assertEqual(set(re.findall(r"alertname: (\w+)\n.*\n +exp_alerts:\n +- exp_labels", tests)), alerts)
-        page = (PACKAGING.parent / "docs/operate/alerts.md").read_text()
+        page = (PACKAGING.parent / "docs/operate/prometheus.md").read_text()
         self.assertEqual(set(re.findall(r"^\| `(Loom\w+)`", page, re.M)), alerts)
 
     def ask(self, path, **parameters):

@@ -8,7 +8,12 @@ internal sealed class PlanPageTests
     [Test]
     public async Task The_page_shows_what_the_command_prints()
     {
-        IReadOnlyList<ShellBlock> calls = DocPage.Read("docs/operate/plan-a-cluster.md").Blocks;
+        IReadOnlyList<ShellBlock> calls =
+        [
+            .. DocPage
+                .Read("docs/operate/start-a-cluster.md")
+                .Blocks.Where(block => block.Commands.StartsWith("loom plan ", StringComparison.Ordinal)),
+        ];
         Assert.That(calls, Has.Count.GreaterThanOrEqualTo(3));
         foreach (ShellBlock call in calls)
         {

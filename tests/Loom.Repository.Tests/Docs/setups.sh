@@ -73,6 +73,15 @@ stop() {
     eventually test ! -e "/proc/$pid"
 }
 
+# stop_all: ends every member, also those that background blocks have started, so that the page can start others.
+stop_all() {
+    local pid
+    # The page has its own processes. Its background blocks must not fail, so the members stop in order.
+    for pid in $(grep -lszx 'serv[e]' /proc/[0-9]*/cmdline | cut -d/ -f3 || true); do
+        if kill "$pid" 2>/dev/null; then eventually test ! -e "/proc/$pid"; fi
+    done
+}
+
 # ready [HOST...]: waits until a write would succeed at port 2379 of each host; by default 127.0.0.1.
 ready() {
     local host
