@@ -36,7 +36,7 @@ internal sealed class HaproxyProcess : IDisposable
         return Start("/lb/write", "inter 500ms fall 2", servers);
     }
 
-    /// <summary>As in docs/migrate/switch-clients.md: clients reach etcd until the switch, and Loom after it.</summary>
+    /// <summary>As in docs/migrate/move-the-data.md: clients reach etcd until the switch, and Loom after it.</summary>
     public static HaproxyProcess StartForSwitch(string etcd, ProcessCluster cluster) =>
         Start(
             "/health",

@@ -56,7 +56,7 @@ internal sealed class FlagsPageTests
     {
         CultureInfo c = CultureInfo.InvariantCulture;
         StringBuilder text = new(
-            "# Flags of `loom serve`\n\nEach is a variable too (`--data-dir`: `LOOM_DATA_DIR`, `ETCD_DATA_DIR`) and a key of `--config-file`. Some give only the first value of a [setting of the cluster](../operate/change-settings.md). Made from the table in the source; how they are read: [etcd-compatibility.md](etcd-compatibility.md#settings).\n\n"
+            "# Flags of `loom serve`\n\nEach is a variable too (`--data-dir`: `LOOM_DATA_DIR`, `ETCD_DATA_DIR`) and a key of `--config-file`. Some give only the first value of a [setting of the cluster](../operate/settings.md). Made from the table in the source; how they are read: [etcd-compatibility.md](etcd-compatibility.md#settings).\n\n"
         );
         text.Append(
             c,

@@ -86,7 +86,7 @@ internal sealed class LoomOptionsTests
     private static string Page()
     {
         StringBuilder text = new(
-            "# Options of the library\n\nThe properties of `LoomOptions`, which are also the keys of [configuration](../embed/settings.md). A node has flags for most of them: [flags.md](flags.md). Some give only the first value of a [setting of the cluster](../operate/change-settings.md). Made from `StoreOptionTable`.\n\nConfiguration takes durations as `5s`, `100ms` or `00:00:05`, and bytes as a plain number.\n\n| option | default | allowed | what it is |\n|---|---|---|---|\n"
+            "# Options of the library\n\nThe properties of `LoomOptions`, which are also the keys of [configuration](../embed/three-servers.md). A node has flags for most of them: [flags.md](flags.md). Some give only the first value of a [setting of the cluster](../operate/settings.md). Made from `StoreOptionTable`.\n\nConfiguration takes durations as `5s`, `100ms` or `00:00:05`, and bytes as a plain number.\n\n| option | default | allowed | what it is |\n|---|---|---|---|\n"
         );
         foreach (OptionEntry entry in Options)
         {
