@@ -55,6 +55,20 @@ public sealed class LayersTests
         );
     }
 
+    /// <summary>The quota knows backlogs (Model/Backlog in Loom.Core), and a queue of jobs is one.</summary>
+    [Test]
+    public void The_engine_knows_nothing_of_jobs([Values("Loom.Raft", "Loom.Store")] string project)
+    {
+        string root = Path.Combine(TestRun.Repository, "src", project);
+        string[] sources = Directory.GetFiles(root, "*.cs", SearchOption.AllDirectories);
+
+        Assert.That(sources, Is.Not.Empty);
+        Assert.That(
+            sources.Where(file => File.ReadAllText(file).Contains("job", StringComparison.OrdinalIgnoreCase)),
+            Is.Empty
+        );
+    }
+
     private static string Name(string folder) => folder.Length == 0 ? "(facade)" : folder;
 
     /// <summary>The first column of the table below the heading of a project.</summary>

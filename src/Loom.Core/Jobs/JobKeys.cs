@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Loom.Store.Model;
 
 namespace Loom.Store.Jobs;
 
@@ -9,7 +10,7 @@ namespace Loom.Store.Jobs;
 /// </summary>
 internal sealed class JobKeys
 {
-    public const string Root = "loom/jobs/";
+    public const string Root = Backlog.Root;
 
     /// <summary>Between the id of a job and the name of its step. Neither Base64 nor a usual path has it.</summary>
     public const string StepSeparator = "/:";
@@ -26,8 +27,8 @@ internal sealed class JobKeys
         CheckName(queue, nameof(queue));
         Queue = queue;
         Live = new Family($"{Root}{queue}/live/");
-        Open = new Family($"{Root}{queue}/live/job/");
-        Claim = new Family($"{Root}{queue}/live/claim/");
+        Open = new Family(Root + queue + Backlog.Item);
+        Claim = new Family(Root + queue + Backlog.Claim);
         Schedule = new Family($"{Root}{queue}/live/schedule/");
         Payload = new Family($"{Root}{queue}/payload/");
         Progress = new Family($"{Root}{queue}/progress/");

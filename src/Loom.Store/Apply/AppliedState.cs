@@ -207,7 +207,7 @@ internal sealed class AppliedState
         IKeyIndex keys = Generation.Index;
         bool replaces = keys.TryGetNewest(change.Key.Span, out KeyHead old);
         content.Add(change.At, change.IsTombstone, mark, replaces ? old : null);
-        if (replaces && !old.IsDeleted && (old.Mark.HasLease || JobKeyForm.IsJobKey(change.Key.Span)))
+        if (replaces && !old.IsDeleted && (old.Mark.HasLease || Backlog.HasKey(change.Key.Span)))
         {
             transient.Add(change.At.Main, old.Mark.Bytes + Generation.Records.RecordOverheadBytes);
         }

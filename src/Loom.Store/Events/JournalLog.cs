@@ -5,7 +5,7 @@ namespace Loom.Store.Events;
 
 /// <summary>
 /// The log of a member. Each line goes to the host's log, and from the level Information on also to the journal,
-/// whatever level the host has chosen. Locks and jobs log elsewhere: their lines name keys.
+/// whatever level the host has chosen. Loom.Core logs elsewhere: its lines name keys.
 /// </summary>
 internal sealed class JournalLog(EventJournal journal, ILoggerFactory host) : ILoggerFactory
 {

@@ -21,7 +21,7 @@ internal sealed record ClusterReport
     /// <summary>Every member of the configuration, whether it responded or not.</summary>
     public IReadOnlyList<ExaminedMember> Members { get; set; } = [];
 
-    /// <summary>The first queues of jobs by name, on the replica of the asked member.</summary>
+    /// <summary>The first queues by name, on the replica of the asked member.</summary>
     public IReadOnlyList<QueueReport> Queues { get; set; } = [];
 }
 

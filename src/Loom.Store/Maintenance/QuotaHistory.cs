@@ -11,7 +11,7 @@ namespace Loom.Store.Maintenance;
 /// History makes room before a put is refused for the quota: versions that were replaced more than three minutes ago
 /// go. Otherwise a client that writes before each compaction, as Kubernetes does, could never compact a full store.
 /// Younger history stays: clients that read in pages, or begin a watch again where it broke off, need it.
-/// It goes too only if writes are refused otherwise, and much of it is of jobs or of keys with a lease.
+/// It goes too only if writes are refused otherwise, and much of it is of a backlog or of keys with a lease.
 /// </summary>
 /// <param name="machine">The state.</param>
 /// <param name="settings">Have the quota. Without one there is nothing to do.</param>

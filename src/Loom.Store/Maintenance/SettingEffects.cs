@@ -61,7 +61,7 @@ internal sealed class SettingEffects(LoomStatus before, Configuration after, Loo
         long used = before.SizeInUseBytes;
         (string clear, string left) = (OptionText.Size(SpaceTask.ClearBelow(quota)), OptionText.Size(quota - used));
         string dropped =
-            $"History older than {QuotaHistory.KeptMilliseconds / 60_000} minutes is dropped for good. Younger history may go too, if jobs or leases have left much of it.";
+            $"History older than {QuotaHistory.KeptMilliseconds / 60_000} minutes is dropped for good. Younger history may go too, if queues or leases have left much of it.";
         string follows =
             quota == 0 ? "Only the disks and the memory limit it."
             : used >= quota ? $"That fills the quota. {dropped} Puts are refused until the state is below {clear}."

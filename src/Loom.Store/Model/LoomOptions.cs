@@ -298,7 +298,7 @@ public sealed class LoomOptions
         new SortedDictionary<string, TimeSpan>(StringComparer.Ordinal);
 
     /// <summary>
-    /// How records and the payloads of jobs become JSON. Give every process the same. A trimmed or native program sets the
+    /// How records and typed payloads become JSON. Give every process the same. A trimmed or native program sets the
     /// <c>Options</c> of its <c>JsonSerializerContext</c>. Default null: as <c>LoomSerializer.Json</c> does, with reflection.
     /// </summary>
     public JsonSerializerOptions? JsonOptions { get; set; }

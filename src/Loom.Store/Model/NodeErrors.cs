@@ -149,12 +149,6 @@ internal static class NodeErrors
             $"The data has {bytes} bytes, this write adds up to {cost}, and the quota is {quota}. Outcome of this write: not applied. Delete keys, then compact the history (loom compact --all); or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
         );
 
-    public static LoomException NoRoomForJobs(long bytes, long quota) =>
-        new(
-            LoomErrorCode.NoSpace,
-            $"The data has {bytes} bytes, and new jobs may fill only four fifths of the quota of {quota}. Outcome of this write: not applied. Let workers finish jobs, cancel and remove some, or raise the quota: loom config set quota SIZE (ILoomCluster.ChangeSettingAsync)."
-        );
-
     public static LoomException NoDisk(string why) =>
         new(
             LoomErrorCode.NoSpace,

@@ -2,7 +2,7 @@ namespace Loom.Store.Mvcc;
 
 /// <summary>
 /// About how many bytes of the history are replaced or deleted versions of short-lived keys: those with a lease, and
-/// those of jobs. It counts from the start of this member, and is no part of the replicated state. The applier's.
+/// those of a backlog. It counts from the start of this member, and is no part of the replicated state. The applier's.
 /// </summary>
 internal sealed class TransientHistory
 {

@@ -29,9 +29,6 @@ internal sealed partial class StoreReplica
     /// <summary>How many operations this member accepts in a transaction.</summary>
     public OperationLimits Operations => OperationLimits.Of(Options.MaxTransactionOperations);
 
-    /// <summary>The part of the quota that no enqueue may take, because a job needs space to run and end (J5).</summary>
-    private long JobReserveBytes => Math.Max(0, maintenance.QuotaBytes / 5);
-
     /// <summary>The token with this digest, which is used now; null: there is none, or its time is over.</summary>
     public KnownToken? UseToken(ReadOnlyMemory<byte> digest) =>
         Machine.Tokens.Use(
@@ -81,8 +78,9 @@ internal sealed partial class StoreReplica
         }
 
         long cost = SpaceCost.Of(command);
-        long reserve =
-            command is TransactionCommand { Transaction: var own } && JobKeyForm.AddsBacklog(own) ? JobReserveBytes : 0;
+        long reserve = command is TransactionCommand { Transaction: var own }
+            ? Backlog.ReserveFor(own, maintenance.QuotaBytes)
+            : 0;
         return (cost == 0 || HasSpace(cost + reserve)) && Stops(command) == 0
             ? ProposeCheckedAsync(command, write, cancellationToken)
             : ProposeIfAdmittedAsync(command, write, cost, reserve, cancellationToken);
@@ -246,10 +244,10 @@ internal sealed partial class StoreReplica
             && !await maintenance.MakeRoomAsync(cost + reserve).ConfigureAwait(false)
         )
         {
-            // An alarm would stop the workers too.
+            // An alarm would also stop the writes that drain the backlog.
             if (reserve > 0)
             {
-                throw NodeErrors.NoRoomForJobs(Machine.Current.Sizes.InUseBytes, maintenance.QuotaBytes);
+                throw Backlog.NoRoom(Machine.Current.Sizes.InUseBytes, maintenance.QuotaBytes);
             }
 
             await maintenance.RaiseQuotaAlarmAsync().ConfigureAwait(false);
