@@ -43,8 +43,7 @@ public static class LoomEndpointRouteBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(routes);
         ILoomReplica store = Stores.Find(routes.ServiceProvider, storeName);
-        HealthProbe health = new(store);
-        Stores.EndReadinessWithHost(routes.ServiceProvider, health);
+        HealthProbe health = new(store, routes.ServiceProvider.GetRequiredService<IHostApplicationLifetime>());
         RouteGroupBuilder group = routes.MapGroup("");
         group.MapLiveAndReady(health);
         group.MapBalancer(new BalancerProbe(store, health));

@@ -23,6 +23,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     private LoomAuth? auth;
     private LoomCluster? cluster;
     private LoomMaintenance? maintenance;
+    private string? awaited;
 
     /// <summary>
     /// A store for the services of a host, which are made before the replica is opened. Until <see cref="Open"/> each
@@ -89,6 +90,13 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
     /// <summary>Whether there is a replica to call. Once open, a store stays so, also when it is closed.</summary>
     internal bool IsOpen => Volatile.Read(ref access) is not null;
 
+    /// <summary>What the host of this store waits for before it is ready; null: nothing.</summary>
+    internal string? Awaited
+    {
+        get => Volatile.Read(ref awaited);
+        set => Volatile.Write(ref awaited, value);
+    }
+
     /// <summary>What all callers share.</summary>
     internal StoreReplica Replica => Access.Replica;
 
@@ -116,8 +124,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
                 ),
                 MemberName = self?.Name,
                 Datacenter = self?.Datacenter ?? raft.ObserverDatacenter ?? "",
-                HasQuorum =
-                    raft is { NoQuorum: false, Failure: null, Role: not (NodeRole.Forming or NodeRole.Stopped) },
+                HasQuorum = Readiness.QuorumRefusal(raft) is null,
             }
         );
     }

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
+using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Raft;
 using Loom.Store;
@@ -17,11 +18,9 @@ internal sealed class DataService(
     ResponseBudget responses,
     NodeAddresses addresses,
     OpenStreams streams,
-    IHostApplicationLifetime lifetime
+    HealthProbe health
 ) : Data.DataBase
 {
-    private static readonly byte[] AnyKey = [0];
-
     private readonly DataOperations operations = new(responses);
 
     public override Task<HelloResponse> Hello(HelloRequest request, ServerCallContext context)
@@ -33,7 +32,7 @@ internal sealed class DataService(
             {
                 ClusterId = raft.ClusterId,
                 Datacenter = status.Configuration.Find(raft.MemberId)?.Datacenter ?? raft.ObserverDatacenter ?? "",
-                Ready = IsReady(raft),
+                Ready = health.Refusal is null,
                 Members =
                 {
                     from member in status.Configuration.Members
@@ -97,22 +96,4 @@ internal sealed class DataService(
         streams.RunAsync(context, async ending =>
             await DataWatch.RunAsync(await callers.RequireUserAsync(context), request, responseStream, ending.Token)
         );
-
-    /// <summary>An election does not count: it concerns all servers, and a client would gain nothing by leaving.</summary>
-    private bool IsReady(RaftNodeStatus raft)
-    {
-        try
-        {
-            // It throws while the replica waits for its state, or has a wrong one.
-            _ = store.Get(AnyKey);
-        }
-        catch (LoomException)
-        {
-            return false;
-        }
-
-        return !lifetime.ApplicationStopping.IsCancellationRequested
-            && raft is { NoQuorum: false, Failure: null, LogPause: null, ApplyPause: null }
-            && raft.Role is not (NodeRole.Forming or NodeRole.Stopped or NodeRole.Failed);
-    }
 }

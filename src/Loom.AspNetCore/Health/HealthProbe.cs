@@ -1,29 +1,30 @@
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
 using Loom.Store;
-using Loom.Store.Model;
 
 namespace Loom.AspNetCore.Health;
 
 /// <summary>
 /// The checks behind /health, /livez, /readyz and gRPC's health service. Each gives null when well, else the reason.
 /// </summary>
-internal sealed class HealthProbe(ILoomReplica store)
+internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime lifetime)
 {
     /// <summary>Load balancers ask every second or two and want a response, not etcd's 7 s of timeout.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(2);
-    private static readonly byte[] AnyKey = [0];
     private volatile bool stopping;
 
     /// <summary>Set when the node is asked to stop: load balancers should move on before the port closes.</summary>
     public bool Stopping
     {
-        get => stopping;
+        get => stopping || lifetime.ApplicationStopping.IsCancellationRequested;
         set => stopping = value;
     }
 
     /// <summary>False while a host waits for another process to release its data directory. It lives, and is not ready.</summary>
     public bool IsOpen => Status is not null;
+
+    /// <inheritdoc cref="Readiness.Refusal"/>
+    public string? Refusal => Readiness.Refusal(store, Stopping);
 
     public string? Failure => Status?.Raft.Failure;
 
@@ -78,32 +79,17 @@ internal sealed class HealthProbe(ILoomReplica store)
         Failure ?? (Status?.Raft.Role == NodeRole.Stopped ? "the store is stopped" : null);
 
     /// <summary>Whether a local read is served, now.</summary>
-    public string? LocalRead()
-    {
-        if (SerializableRead() is { } unwell)
-        {
-            return unwell;
-        }
-
-        try
-        {
-            _ = store.Get(AnyKey);
-            return null;
-        }
-        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
-        {
-            return exception.Message;
-        }
-    }
+    public string? LocalRead() => SerializableRead() ?? Readiness.ReadRefusal(store);
 
     public ValueTask<string?> LinearizableReadAsync(CancellationToken cancellationToken) =>
         LinearizableReadAsync(ReadTimeout, cancellationToken);
 
+    /// <summary>Whether this member is ready, and passes a read barrier in time.</summary>
     public async ValueTask<string?> LinearizableReadAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        if (Stopping)
+        if (Refusal is { } refusal)
         {
-            return "the node is stopping";
+            return refusal;
         }
 
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -111,7 +97,7 @@ internal sealed class HealthProbe(ILoomReplica store)
         try
         {
             await store.ConfirmAsync(deadline.Token);
-            return store.IsImporting() ? NodeErrors.ImportRuns : null;
+            return null;
         }
         catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
         {

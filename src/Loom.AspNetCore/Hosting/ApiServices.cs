@@ -34,7 +34,7 @@ internal static class ApiServices
             services.AddSingleton(signed);
         }
 
-        services.AddSingleton(_ => new HealthProbe(store()));
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<HealthProbe>(provider, store()));
         services.AddSingleton(_ => new HeaderSource(store()));
         services.AddSingleton(_ => new FormationGate(store(), settings.ElectionTimeout));
         services.AddSingleton(_ => new NodeMetrics(store(), settings.DataDirectory, calls, settings.EtcdVersion));

@@ -37,7 +37,6 @@ internal sealed class HostedApi : IAsyncDisposable
         services = CreateServices(host, settings, store);
         services.GetRequiredService<NodeAddresses>().Advertised = options.AdvertiseClientUrls;
         shared = new SharedServices(services);
-        Stores.EndReadinessWithHost(host, services.GetRequiredService<HealthProbe>());
 
         RequestBudget budget = RequestBudget.For(settings.Limits);
         bodies = new CallBodies(budget, settings.Limits);

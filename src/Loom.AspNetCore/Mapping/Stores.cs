@@ -1,4 +1,3 @@
-using Loom.AspNetCore.Health;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Mapping;
@@ -21,7 +20,4 @@ internal static class Stores
                 ? "This store is a client, and has no replica to serve. For its readiness, call app.MapHealthChecks(\"/readyz\")."
                 : $"The host has no such store to serve. Call builder.Services.{CallOf(name)} before builder.Build()."
         );
-
-    public static void EndReadinessWithHost(IServiceProvider host, HealthProbe health) =>
-        host.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(() => health.Stopping = true);
 }

@@ -53,7 +53,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
 
         if (said is not null)
         {
-            start.Awaited = null;
+            start.Store.Awaited = null;
             log.LogInformation(StoreEvents.ConfigurationComplete, "The configuration from the store is complete");
         }
     }
@@ -79,7 +79,7 @@ internal sealed class ConfigurationStart(StoreStart start, ILogger log)
             exception.Code == LoomErrorCode.StateAwaited
                 ? start.Status?.Raft.Problem ?? "this member has no data yet"
                 : exception.Message;
-        start.Awaited = $"The configuration from the store is awaited: {awaited}";
+        start.Store.Awaited = $"The configuration from the store is awaited: {awaited}";
         if (awaited == said || (said is not null && Environment.TickCount64 - saidAt < Quiet.TotalMilliseconds))
         {
             return;

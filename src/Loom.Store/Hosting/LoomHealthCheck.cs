@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 
 namespace Loom.Store.Hosting;
 
@@ -9,10 +10,7 @@ internal enum LoomHealthProbe
     /// <summary>This member has not failed: restarting it would not help.</summary>
     Live,
 
-    /// <summary>
-    /// This member knows a leader, has passed a read barrier, and has applied nearly all that it knows to be committed:
-    /// send it traffic.
-    /// </summary>
+    /// <summary>This member is ready (<see cref="Readiness"/>) and has passed a read barrier: send it traffic.</summary>
     Ready,
 
     /// <summary>A quorum was heard lately: writes work.</summary>
@@ -20,103 +18,42 @@ internal enum LoomHealthProbe
 }
 
 /// <summary>Health of this replica, with role, term, lag and datacenters as data.</summary>
-internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request) : IHealthCheck
+internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request, IHostApplicationLifetime? lifetime)
+    : IHealthCheck
 {
-    /// <summary>Entries that a replica may be behind and still be ready.</summary>
-    public const long ReadyLag = 1000;
-
-    private static readonly byte[] AnyKey = [0];
-
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context,
         CancellationToken cancellationToken = default
     )
     {
         LoomStatus? status = start.Status;
-        HealthCheckResult result = Check(status, request);
-        if (request != LoomHealthProbe.Ready)
+        string? refusal = request switch
         {
-            return result;
-        }
+            LoomHealthProbe.Live => status?.Raft.Failure is { } failure ? $"This member failed: {failure}" : null,
+            LoomHealthProbe.Quorum => WriteRefusal(status?.Raft),
+            _ => await ReadyRefusalAsync(status?.Raft, cancellationToken).ConfigureAwait(false),
+        };
+        SortedDictionary<string, object>? data = status is null ? null : Data(status);
+        return refusal is null
+            ? HealthCheckResult.Healthy(status?.Placement ?? "The store is being opened.", data)
+            : HealthCheckResult.Unhealthy(refusal, null, data);
+    }
 
-        if (result.Status != HealthStatus.Healthy)
+    private static string? WriteRefusal(RaftNodeStatus? raft) =>
+        raft is null
+            ? Readiness.NotOpen
+            : Readiness.QuorumRefusal(raft) ?? (raft.Leader.IsNone ? Readiness.NoLeader : null);
+
+    private async Task<string?> ReadyRefusalAsync(RaftNodeStatus? raft, CancellationToken cancellationToken)
+    {
+        if (WriteRefusal(raft) is not null)
         {
             start.Freshness.Forget();
-            return status is null && start.Awaited is { } awaited ? HealthCheckResult.Unhealthy(awaited) : result;
         }
 
-        return (Refusal() ?? await start.Freshness.CheckAsync(cancellationToken).ConfigureAwait(false)) is { } refusal
-            ? HealthCheckResult.Unhealthy(refusal, null, result.Data)
-            : result;
+        return Readiness.Refusal(start.Store, lifetime?.ApplicationStopping.IsCancellationRequested == true)
+            ?? await start.Freshness.CheckAsync(cancellationToken).ConfigureAwait(false);
     }
-
-    /// <summary>
-    /// The host's configuration may not be there yet. And a member that waits for another one's state, or whose own was
-    /// found to differ, knows its leader well and serves nothing.
-    /// </summary>
-    private string? Refusal()
-    {
-        if (start.Awaited is { } awaited)
-        {
-            return awaited;
-        }
-
-        try
-        {
-            _ = start.Store.Get(AnyKey);
-            return null;
-        }
-        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
-        {
-            return exception.Message;
-        }
-    }
-
-    internal static HealthCheckResult Check(LoomStatus? status, LoomHealthProbe request)
-    {
-        if (status is null)
-        {
-            return request == LoomHealthProbe.Live
-                ? HealthCheckResult.Healthy("The store is being opened.")
-                : HealthCheckResult.Unhealthy("The store is not open yet.");
-        }
-
-        string? error = Error(status, request);
-        IReadOnlyDictionary<string, object> data = Data(status);
-        return error is null
-            ? HealthCheckResult.Healthy(status.Placement, data)
-            : HealthCheckResult.Unhealthy(error, null, data);
-    }
-
-    private static string? Error(LoomStatus status, LoomHealthProbe request)
-    {
-        if (status.Raft.Failure is { } failure)
-        {
-            return $"This member failed: {failure}";
-        }
-
-        if (request == LoomHealthProbe.Live)
-        {
-            return null;
-        }
-
-        if (status.Raft.Role is NodeRole.Stopped or NodeRole.Forming)
-        {
-            return status.Raft.Problem ?? $"This member is {NodeRoleText.Of(status.Raft.Role)}.";
-        }
-
-        if (status.Raft.NoQuorum || status.Raft.Leader.IsNone)
-        {
-            return "No leader with a quorum is known: writes and linearizable reads wait; local reads work.";
-        }
-
-        long lag = Lag(status);
-        return request == LoomHealthProbe.Ready && lag > ReadyLag
-            ? $"This replica is {lag} entries behind what it knows to be committed."
-            : null;
-    }
-
-    private static long Lag(LoomStatus status) => Math.Max(0, status.Raft.CommitIndex - status.Raft.AppliedIndex);
 
     private static SortedDictionary<string, object> Data(LoomStatus status)
     {
@@ -126,7 +63,7 @@ internal sealed class LoomHealthCheck(StoreStart start, LoomHealthProbe request)
             ["role"] = NodeRoleText.Of(status.Raft.Role),
             ["term"] = status.Raft.Term,
             ["leader"] = status.Raft.Leader.ToString(),
-            ["lag"] = Lag(status),
+            ["lag"] = Math.Max(0, status.Raft.CommitIndex - status.Raft.AppliedIndex),
             ["revision"] = status.Revision.Number,
             ["datacenter"] = self?.Datacenter ?? status.Raft.ObserverDatacenter ?? "",
             ["datacenters"] = string.Join(

@@ -38,7 +38,7 @@ internal sealed class LoomHostedService(
             return;
         }
 
-        start.Awaited = $"Another process holds the data directory {options.DataDirectory}.";
+        start.Store.Awaited = $"Another process holds the data directory {options.DataDirectory}.";
         Log(options)
             .LogWarning(
                 StoreEvents.DirectoryAwaited,
@@ -136,7 +136,7 @@ internal sealed class LoomHostedService(
         List<StoreConfigurationSource> later = await configuration.BeginAsync(configurations).ConfigureAwait(false);
         if (later.Count == 0)
         {
-            start.Awaited = null;
+            start.Store.Awaited = null;
         }
 
         StoreConfigurationSource[] first = [.. later.Where(source => source.HoldsStart)];

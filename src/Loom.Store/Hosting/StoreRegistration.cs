@@ -98,7 +98,11 @@ internal static class StoreRegistration
         HealthCheckRegistration Check(LoomHealthProbe request, string tag) =>
             new(
                 name is null ? $"loom-{tag}" : $"loom-{tag}-{name}",
-                provider => new LoomHealthCheck(StartOf(provider, name), request),
+                provider => new LoomHealthCheck(
+                    StartOf(provider, name),
+                    request,
+                    provider.GetService<IHostApplicationLifetime>()
+                ),
                 HealthStatus.Unhealthy,
                 [tag]
             );

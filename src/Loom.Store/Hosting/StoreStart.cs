@@ -9,7 +9,6 @@ namespace Loom.Store.Hosting;
 internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 {
     private readonly TaskCompletionSource opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private string? awaited;
 
     public StoreStart(Func<JsonSerializerOptions?> json)
     {
@@ -26,13 +25,6 @@ internal sealed class StoreStart : IStoreOpening, IAsyncDisposable
 
     /// <summary>Status, or null while the store is not open.</summary>
     public LoomStatus? Status => Store.IsOpen ? Store.Status : null;
-
-    /// <summary>What the host waits for before it is ready; null: nothing.</summary>
-    public string? Awaited
-    {
-        get => Volatile.Read(ref awaited);
-        set => Volatile.Write(ref awaited, value);
-    }
 
     public void SetOpened() => opened.TrySetResult();
 

@@ -136,11 +136,18 @@ internal sealed class AddLoomTests
     }
 
     [Test]
-    public void A_store_that_is_not_open_is_alive_but_not_ready() =>
+    public async Task A_store_that_is_not_open_is_alive_but_not_ready()
+    {
+        await using StoreStart start = new(() => null);
+        HealthCheckResult[] results = await Task.WhenAll(
+            Enum.GetValues<LoomHealthProbe>()
+                .Select(request => new LoomHealthCheck(start, request, null).CheckHealthAsync(new()))
+        );
         Assert.That(
-            Enum.GetValues<LoomHealthProbe>().Select(request => LoomHealthCheck.Check(null, request).Status),
+            results.Select(result => result.Status),
             Is.EqualTo(new[] { HealthStatus.Healthy, HealthStatus.Unhealthy, HealthStatus.Unhealthy })
         );
+    }
 
     private static IConfigurationRoot Settings(Dictionary<string, string?> values) =>
         new ConfigurationBuilder().AddInMemoryCollection(values).Build();

@@ -1,0 +1,81 @@
+using Loom.Raft;
+using Loom.Store.Model;
+
+namespace Loom.Store;
+
+/// <summary>
+/// What "ready" means for <c>/readyz</c>, for the health check <c>loom-ready</c> and for the hello of a client.
+/// Each function returns the reason against it, or null.
+/// </summary>
+/// <remarks>
+/// Nothing here asks another member. The two probes also pass a read barrier, because only that shows a replica to be
+/// current. The hello does not: each client sends one often, and its calls show a slow server.
+/// </remarks>
+internal static class Readiness
+{
+    public const string NotOpen = "The store is not open yet.";
+    public const string NoLeader =
+        "No leader with a quorum is known: writes and linearizable reads wait; local reads work.";
+
+    private static readonly byte[] AnyKey = [0];
+
+    /// <summary>Why callers should use another member.</summary>
+    public static string? Refusal(ILoomReplica store, bool isStopping)
+    {
+        if (isStopping)
+        {
+            return "This member is stopping.";
+        }
+
+        if (store is LoomStore { Awaited: { } awaited })
+        {
+            return awaited;
+        }
+
+        if (store is LoomStore { IsOpen: false })
+        {
+            return NotOpen;
+        }
+
+        RaftNodeStatus raft = store.Status.Raft;
+        if (QuorumRefusal(raft) is { } alone)
+        {
+            return alone;
+        }
+
+        if (ReadRefusal(store) is { } unread)
+        {
+            return raft.Problem ?? unread;
+        }
+
+        return raft.LogPause ?? raft.ApplyPause ?? (store.IsImporting() ? NodeErrors.ImportRuns : null);
+    }
+
+    /// <summary>
+    /// Why this member is no part of a working cluster. An election does not count: it concerns all members, so a
+    /// caller would gain nothing by leaving.
+    /// </summary>
+    public static string? QuorumRefusal(RaftNodeStatus raft) =>
+        raft switch
+        {
+            { Failure: { } failure } => $"This member failed: {failure}",
+            { Role: NodeRole.Forming or NodeRole.Stopped or NodeRole.Failed } => raft.Problem
+                ?? $"This member is {NodeRoleText.Of(raft.Role)}.",
+            { NoQuorum: true } => raft.Problem ?? NoLeader,
+            _ => null,
+        };
+
+    /// <summary>Why a local read fails. A member that waits for a state, or has a wrong one, may know its leader well.</summary>
+    public static string? ReadRefusal(ILoomReplica store)
+    {
+        try
+        {
+            _ = store.Get(AnyKey);
+            return null;
+        }
+        catch (Exception exception) when (exception is LoomException or ObjectDisposedException)
+        {
+            return exception.Message;
+        }
+    }
+}
