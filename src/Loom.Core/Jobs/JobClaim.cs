@@ -14,7 +14,7 @@ namespace Loom.Store;
 /// <see cref="FenceLostException"/> and is not applied. So a job is completed once, although it may be begun several
 /// times. Effects outside of the store can happen twice: give them the job's id or <see cref="Token"/>.
 /// </remarks>
-public sealed class JobClaim : IAsyncDisposable
+public sealed partial class JobClaim : IAsyncDisposable
 {
     private static readonly Transaction Nothing = new([], [], []);
 

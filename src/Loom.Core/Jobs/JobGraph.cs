@@ -1,5 +1,7 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Loom.Store.Jobs;
+using Loom.Store.Records;
 
 namespace Loom.Store;
 
@@ -45,20 +47,24 @@ public sealed class JobGraph(JsonSerializerOptions? jsonOptions)
         ReadOnlyMemory<byte> payload,
         IEnumerable<string>? after = null,
         JobOptions? options = null
-    ) => Add(name, new Step(payload, [.. (after ?? []).Distinct()], options, RunsOnFailure: false));
+    ) => AddStep(name, new Step(payload, [.. (after ?? []).Distinct()], options, RunsOnFailure: false));
 
     /// <summary>Sets the step that runs once when the graph has failed for good, such as a clean-up. Not after a cancel.</summary>
     /// <param name="payload">What the worker gets.</param>
     /// <param name="options">As for other steps.</param>
     /// <exception cref="ArgumentException">The graph has such a step already. Its name is <c>on-failure</c>.</exception>
     public void OnFailure(ReadOnlyMemory<byte> payload, JobOptions? options = null) =>
-        Add(FailureName, new Step(payload, [], options, RunsOnFailure: true));
+        AddStep(FailureName, new Step(payload, [], options, RunsOnFailure: true));
 
-    internal JsonSerializerOptions? TakeJsonOptions()
-    {
-        hasJson = true;
-        return jsonOptions;
-    }
+    /// <summary>Adds a step with the kind of its payload's type. It waits for the steps named in <paramref name="after"/>. Returns its name.</summary>
+    [OverloadResolutionPriority(-1)]
+    public string Add<T>(string name, T payload, IEnumerable<string>? after = null, JobOptions? options = null) =>
+        Add(name, ToBytes(payload), after, JobKindAttribute.Add<T>(options));
+
+    /// <summary>Sets the step that runs once when the graph has failed for good, with the kind of its payload's type.</summary>
+    [OverloadResolutionPriority(-1)]
+    public void OnFailure<T>(T payload, JobOptions? options = null) =>
+        OnFailure(ToBytes(payload), JobKindAttribute.Add<T>(options));
 
     /// <summary>Workers read payloads with the options of their store. Other options could lose members in silence.</summary>
     internal void RequireJsonOptions(JsonSerializerOptions? ofStore)
@@ -70,13 +76,6 @@ public sealed class JobGraph(JsonSerializerOptions? jsonOptions)
             );
         }
     }
-
-    /// <summary>For a typed payload. Null as name: the step for failures.</summary>
-    internal string AddTyped<T>(string? name, byte[] payload, IEnumerable<string>? after, JobOptions? options) =>
-        Add(
-            name ?? FailureName,
-            new Step(payload, [.. (after ?? []).Distinct()], JobKindAttribute.Add<T>(options), name is null)
-        );
 
     /// <summary>Parks all steps under the job that they belong to.</summary>
     /// <exception cref="ArgumentException">A step waits for an unknown one or for itself, or an id is too long.</exception>
@@ -138,6 +137,12 @@ public sealed class JobGraph(JsonSerializerOptions? jsonOptions)
 
     private static ArgumentException Refused(string why) => new($"{why} Nothing was written.");
 
+    private ReadOnlyMemory<byte> ToBytes<T>(T payload)
+    {
+        hasJson = true;
+        return StoreJson.Of<T>(jsonOptions).Write(payload);
+    }
+
     private List<string> Cycle(Dictionary<string, int> open)
     {
         List<string> path = [];
@@ -150,7 +155,7 @@ public sealed class JobGraph(JsonSerializerOptions? jsonOptions)
         return [.. path[path.IndexOf(name)..], name];
     }
 
-    private string Add(string name, Step step)
+    private string AddStep(string name, Step step)
     {
         JobKeys.CheckName(name, "step");
         step.Options?.Check();

@@ -45,4 +45,16 @@ public sealed class JobKindAttribute(string name) : Attribute
             type is { IsGenericType: false, IsArray: false, Name: not ['<', ..] }
             && type.Namespace?.Split('.')[0] != nameof(System);
     }
+
+    /// <summary>Refuses to read the payload of a job as a type of another kind.</summary>
+    internal static void Require<T>(string id, string? stored)
+    {
+        if (stored is not null && Of<T>() is { } asked && stored != asked)
+        {
+            throw new LoomException(
+                LoomErrorCode.UnreadableRecord,
+                $"The job {id} is of the kind '{stored}', and {typeof(T).Name} is of the kind '{asked}'. Nothing was applied. If the type was renamed, give it [JobKind(\"{stored}\")]."
+            );
+        }
+    }
 }

@@ -10,6 +10,7 @@ namespace Loom.Store;
 /// </summary>
 /// <remarks>
 /// Durability: a change that returned is flushed on a majority of voters. Reads are linearizable.
+/// Typed payloads become JSON with <see cref="ILoomStore.JsonOptions"/>. Bytes stay as they are.
 /// Errors: <see cref="LoomException"/>.
 /// </remarks>
 public sealed partial class LoomJobs
