@@ -97,22 +97,32 @@ internal sealed class JobSampleTests
     [Test]
     public async Task The_sample_of_the_readme_takes_an_apple_and_enqueues_its_mail()
     {
-        await using LoomTestStore test = new();
-        LoomStore store = test.Store;
+        string directory = Directory.CreateTempSubdirectory("loom-readme-").FullName;
+        try
+        {
+            await RunReadmeSampleAsync(directory);
+        }
+        finally
+        {
+            Directory.Delete(directory, recursive: true);
+        }
+    }
 
+    private static async Task RunReadmeSampleAsync(string directory)
+    {
         // sample: readme
+        await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
         await store.PutAsync("stock/apple", new Item("apple", Count: 10));
-        LoomJobs mail = new(store, "mail");
 
         await store.CommitAsync(async t =>
         {
             Item? apple = await t.GetAsync<Item>("stock/apple"); // if it changes before the commit, this runs again
             t.Put("stock/apple", apple! with { Count = apple.Count - 1 });
-            mail.Enqueue(t, "ann@example.com"); // both or neither; a worker in any datacenter sends it
+            store.Jobs("mail").Enqueue(t, "ann@example.com"); // both or neither; a worker in any datacenter sends it
         });
         // end
 
-        await using JobWorker worker = mail.OpenWorker();
+        await using JobWorker worker = store.Jobs("mail").OpenWorker();
         Assert.That((await worker.NextAsync()).GetPayload<string>(), Is.EqualTo("ann@example.com"));
         Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
     }

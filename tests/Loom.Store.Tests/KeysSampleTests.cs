@@ -1,20 +1,19 @@
 using System.Text;
 using Loom.Raft;
-using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;
 
 /// <summary>
-/// The sample of the README and its continuation in docs/embed, compiled and run on a real store: a cluster of
+/// The samples of docs/embed/read-write-watch.md, compiled and run on a real store: a cluster of
 /// one on disk, opened twice.
 /// </summary>
-internal sealed class ReadmeSampleTests
+internal sealed class KeysSampleTests
 {
     [Test]
-    public async Task The_sample_of_the_readme_runs_and_the_state_survives_a_restart()
+    public async Task The_sample_runs_and_the_state_survives_a_restart()
     {
-        string directory = Path.Combine(Path.GetTempPath(), "loom-readme-" + Guid.NewGuid().ToString("N"));
+        string directory = Path.Combine(Path.GetTempPath(), "loom-keys-" + Guid.NewGuid().ToString("N"));
         try
         {
             (Revision at, TransactionResult transaction) = await RunAsync(directory);
@@ -42,9 +41,9 @@ internal sealed class ReadmeSampleTests
     /// A newcomer runs it twice: the transaction must write again, or the watch behind it waits for ever.
     /// </summary>
     [Test]
-    public async Task The_sample_of_the_readme_runs_again_on_the_same_directory()
+    public async Task The_sample_runs_again_on_the_same_directory()
     {
-        string directory = Directory.CreateTempSubdirectory("loom-readme-").FullName;
+        string directory = Directory.CreateTempSubdirectory("loom-keys-").FullName;
         try
         {
             _ = await RunAsync(directory);
@@ -60,18 +59,13 @@ internal sealed class ReadmeSampleTests
     [Test]
     public void The_pages_hold_these_very_lines()
     {
+        EmbeddingSampleTests.RequireOnPage("first");
         EmbeddingSampleTests.RequireOnPage("more");
-        string page = File.ReadAllText(Path.Combine(TestRun.Repository, "README.md"));
-        string here = File.ReadAllText(Path.Combine(TestRun.Repository, "tests/Loom.Store.Tests/ReadmeSampleTests.cs"));
-        Assert.That(
-            EmbeddingSampleTests.Lines(page.Split("```csharp\n")[1].Split("```")[0]),
-            Is.EqualTo(EmbeddingSampleTests.Lines(here.Split("// README: begin\n")[1].Split("// README: end\n")[0]))
-        );
     }
 
     private static async Task<(Revision At, TransactionResult Transaction)> RunAsync(string directory)
     {
-        // README: begin
+        // sample: first
         await using LoomStore store = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = directory });
 
         string key = "config/rate";
@@ -83,7 +77,7 @@ internal sealed class ReadmeSampleTests
         TransactionResult transaction = await store.CommitAsync(t =>
             t.When(Conditions.ModRevision(key) == at).Put(key, "200").Otherwise().Get(key)
         );
-        // README: end
+        // end
 
         CancellationToken ct = CancellationToken.None;
 
