@@ -4,20 +4,15 @@ using Loom.Bench.Baseline;
 using Loom.Bench.Cluster;
 using Loom.Bench.Embedded;
 using Loom.Bench.Fleet;
-using Loom.Bench.Hostile;
 using Loom.Bench.Jobs;
 using Loom.Bench.KillTest;
-using Loom.Bench.Kubernetes;
-using Loom.Bench.Members;
-using Loom.Bench.State;
-using Loom.Bench.Streams;
 using Loom.Bench.Wan;
 
 namespace Loom.Bench;
 
 /// <summary>
-/// The benchmark harness. Roles of child processes (<c>library-node</c>, <c>jobs-node</c>, <c>dotnext-node</c>,
-/// <c>hostile-callers</c>) are not commands for people and are dispatched first.
+/// The benchmark harness. The roles of its child processes, such as <c>library-node</c>, are dispatched first. They are
+/// no commands for people.
 /// </summary>
 internal static class Program
 {
@@ -39,8 +34,6 @@ internal static class Program
                 return await JobsNode.RunAsync(rest);
             case ["dotnext-node", .. var rest]:
                 return await StockNode.RunAsync(rest);
-            case [HostileCallers.Role, .. var rest]:
-                return await HostileCallers.RunAsync(rest);
             case ["micro", .. var rest]:
                 return Micro.MicroBenchmarks.Run(rest);
             default:
@@ -78,8 +71,6 @@ internal static class Program
             new Command("micro", "BenchmarkDotNet micro-benchmarks (arguments go to BenchmarkDotNet)"),
             Cluster(commandLine, output, root),
             EmbeddedRun.Create(commandLine, output, root),
-            ImportRun.Create(commandLine, output, root),
-            LargeRun.Create(commandLine, output, root),
             Simple(
                 "kill-test",
                 "kill -9 of a follower and the leader: acknowledged writes lost by stock DotNext Raft and by Loom",
@@ -95,40 +86,6 @@ internal static class Program
                 root,
                 new Option<int>("--trials") { DefaultValueFactory = _ => 5 },
                 (trials, o, r, token) => FailoverRun.RunAsync(trials, r, Output(o, "failover"), commandLine, token)
-            ),
-            Simple(
-                "members",
-                "longest pause of writes while members join and leave, etcd and Loom",
-                output,
-                root,
-                new Option<int>("--trials") { DefaultValueFactory = _ => 3 },
-                (trials, o, r, token) => MembersRun.RunAsync(trials, r, Output(o, "members"), commandLine, token)
-            ),
-            Simple(
-                "doctor",
-                "time of loom doctor on three members, healthy and with one frozen",
-                output,
-                root,
-                new Option<int>("--trials") { DefaultValueFactory = _ => 5 },
-                (trials, o, r, token) => DoctorRun.RunAsync(trials, r, Output(o, "doctor"), commandLine, token)
-            ),
-            Rolling(commandLine, output, root),
-            Simple(
-                "tolerance",
-                "time from the death of a datacenter until one more member may be lost",
-                output,
-                root,
-                new Option<int>("--trials") { DefaultValueFactory = _ => 3 },
-                (trials, o, r, token) => ToleranceRun.RunAsync(trials, r, Output(o, "tolerance"), commandLine, token)
-            ),
-            Versions(commandLine, output, root),
-            Simple(
-                "page",
-                "time to the page's first view, and what ten open pages cost",
-                output,
-                root,
-                new Option<int>("--rounds") { DefaultValueFactory = _ => 10 },
-                (rounds, o, r, token) => PageRun.RunAsync(rounds, r, Output(o, "page"), commandLine, token)
             ),
             Simple(
                 "memory",
@@ -148,23 +105,6 @@ internal static class Program
                 (rtt, o, r, token) => WanRun.RunAsync(Numbers(rtt), r, Output(o, "wan"), commandLine, token)
             ),
             Simple(
-                "wan-links",
-                "the last part of wan alone: the packets of reads, and the pause of writes when a member is cut off",
-                output,
-                root,
-                roundTrips,
-                (rtt, o, r, token) =>
-                    WanLinksRun.RunAsync(new Links(Numbers(rtt)), r, Output(o, "wan-links"), commandLine, token)
-            ),
-            Simple(
-                "state",
-                "disk, memory and restart with many keys, etcd and Loom",
-                output,
-                root,
-                new Option<int>("--keys") { DefaultValueFactory = _ => 1_000_000 },
-                (keys, o, r, token) => StateRun.RunAsync(keys, 10, r, Output(o, "state"), commandLine, token)
-            ),
-            Simple(
                 "restart",
                 "time and CPU to the first read of a member, and to the first write of all three, after kill -9",
                 output,
@@ -173,73 +113,14 @@ internal static class Program
                 (keys, o, r, token) => RestartRun.RunAsync(Numbers(keys), r, Output(o, "restart"), commandLine, token)
             ),
             Simple(
-                "disturbance",
-                "puts while history is compacted and while a member is filled",
-                output,
-                root,
-                new Option<int>("--keys") { DefaultValueFactory = _ => 1_000_000 },
-                (keys, o, r, token) => DisturbanceRun.RunAsync(keys, 3, r, Output(o, "disturbance"), commandLine, token)
-            ),
-            Simple(
-                "snapshot",
-                "a member without the state is filled from a neighbour, idle and under puts",
-                output,
-                root,
-                new Option<int>("--keys") { DefaultValueFactory = _ => 1_000_000 },
-                (keys, o, r, token) => SnapshotRun.RunAsync(keys, 3, r, Output(o, "snapshot"), commandLine, token)
-            ),
-            Simple(
-                "leases",
-                "time until leases that are due together are gone",
-                output,
-                root,
-                new Option<int>("--leases") { DefaultValueFactory = _ => 100_000 },
-                (leases, o, r, token) => LeaseExpiryRun.RunAsync(leases, r, Output(o, "leases"), commandLine, token)
-            ),
-            Simple(
                 "fleet",
-                "what observers cost beside standbys, how soon they are ready, and Loom.Client beside dotnet-etcd",
+                "what observers cost beside standbys, how soon they are ready, Loom.Client beside dotnet-etcd, and a burst through one client",
                 output,
                 root,
-                new Option<string>("--parts") { DefaultValueFactory = _ => "cost,start,failover,client" },
+                new Option<string>("--parts") { DefaultValueFactory = _ => "cost,start,failover,client,burst" },
                 (parts, o, r, token) => FleetRun.RunAsync(parts.Split(','), r, Output(o, "fleet"), commandLine, token)
             ),
-            Simple(
-                "kubernetes",
-                "CPU of the store while kube-apiserver creates objects, and its restart with them, etcd 3.5 and Loom",
-                output,
-                root,
-                new Option<int>("--objects") { DefaultValueFactory = _ => 50_000 },
-                (objects, o, r, token) =>
-                    KubernetesRun.RunAsync(objects, r, Output(o, "kubernetes"), commandLine, token)
-            ),
-            Streams(commandLine, output, root),
-            Hostile(commandLine, output, root),
             JobsCommand.Create(commandLine, output, root),
-            Simple(
-                "soak",
-                "overwrites at half of the maximum rate",
-                output,
-                root,
-                new Option<int>("--minutes") { DefaultValueFactory = _ => 30 },
-                (minutes, o, r, token) => SoakRun.RunAsync(minutes, r, Output(o, "soak"), commandLine, token)
-            ),
-            Simple(
-                "commit",
-                "a transaction of one protected read and one write against UpdateAsync",
-                output,
-                root,
-                new Option<int>("--rounds") { DefaultValueFactory = _ => 60 },
-                (rounds, o, r, token) => CommitRun.RunAsync(rounds, r, Output(o, "commit"), commandLine, token)
-            ),
-            Simple(
-                "local",
-                "local get in process, one thread",
-                output,
-                root,
-                new Option<int>("--keys") { DefaultValueFactory = _ => 100_000 },
-                (keys, o, r, token) => LocalReadRun.RunAsync(keys, 256, r, Output(o, "local-get"), commandLine, token)
-            ),
         };
     }
 
@@ -259,8 +140,8 @@ internal static class Program
         Option<string> peers = new("--peers")
         {
             Description =
-                "etcd, loom, library, dotnext, dotnext-safe, redis, postgres, zookeeper, galera (from Debian); NAME=PATH: another build of loom",
-            DefaultValueFactory = _ => "etcd,loom,library,redis,postgres,zookeeper,galera",
+                "etcd, loom, library, dotnext, dotnext-safe, galera (from Debian); NAME=PATH: a built loom. Ratios are to the first peer",
+            DefaultValueFactory = _ => "etcd,loom,library,galera",
         };
         Command command = new("cluster", "operations under a closed loop, peers side by side")
         {
@@ -287,154 +168,6 @@ internal static class Program
                             parsed.GetValue(peers)!.Split(','),
                             Output(parsed.GetValue(output)!, "cluster"),
                             r,
-                            commandLine
-                        ),
-                        token
-                    )
-                )
-        );
-        return command;
-    }
-
-    private static Command Rolling(string commandLine, Option<string> output, Option<string> root)
-    {
-        Option<int> trials = new("--trials") { DefaultValueFactory = _ => 3 };
-        Option<string> peers = new("--peers")
-        {
-            Description = "etcd, loom, standbys, wan",
-            DefaultValueFactory = _ => "etcd,loom,standbys,wan",
-        };
-        Command command = new(
-            "rolling",
-            "longest pause of writes while all members are restarted one after the other, etcd and Loom"
-        )
-        {
-            trials,
-            peers,
-            output,
-            root,
-        };
-        command.SetAction(
-            (parsed, token) =>
-                WithRootAsync(parsed.GetValue(root)!, r =>
-                    RollingRun.RunAsync(
-                        parsed.GetValue(peers)!.Split(','),
-                        parsed.GetValue(trials),
-                        r,
-                        Output(parsed.GetValue(output)!, "rolling"),
-                        commandLine,
-                        token
-                    )
-                )
-        );
-        return command;
-    }
-
-    private static Command Versions(string commandLine, Option<string> output, Option<string> root)
-    {
-        Option<string> before = new("--before")
-        {
-            Description = "The commit of the earlier build; the default is the last one without a feature level",
-            DefaultValueFactory = _ => "5c90263",
-        };
-        Option<int> rounds = new("--rounds") { DefaultValueFactory = _ => 7 };
-        Command command = new("versions", "puts and gets on an earlier build and on today's")
-        {
-            before,
-            rounds,
-            output,
-            root,
-        };
-        command.SetAction(
-            (parsed, token) =>
-                WithRootAsync(parsed.GetValue(root)!, r =>
-                    VersionsRun.RunAsync(
-                        parsed.GetValue(before)!,
-                        parsed.GetValue(rounds),
-                        r,
-                        Output(parsed.GetValue(output)!, "versions"),
-                        commandLine,
-                        token
-                    )
-                )
-        );
-        return command;
-    }
-
-    private static Command Streams(string commandLine, Option<string> output, Option<string> root)
-    {
-        Option<int> rounds = new("--rounds") { DefaultValueFactory = _ => 3 };
-        Option<double> seconds = new("--seconds")
-        {
-            Description = "Measured time of a load",
-            DefaultValueFactory = _ => 4,
-        };
-        Option<string> parts = new("--parts")
-        {
-            Description = "idle, fanout",
-            DefaultValueFactory = _ => "idle,fanout",
-        };
-        Command command = new("streams", "idle watches and watch fan-out, etcd and Loom")
-        {
-            rounds,
-            seconds,
-            parts,
-            output,
-            root,
-        };
-        command.SetAction(
-            (parsed, token) =>
-                WithRootAsync(parsed.GetValue(root)!, r =>
-                    StreamsRun.RunAsync(
-                        new StreamsRun.Options(
-                            parsed.GetValue(rounds),
-                            parsed.GetValue(seconds),
-                            parsed.GetValue(parts)!.Split(','),
-                            r,
-                            Output(parsed.GetValue(output)!, "streams"),
-                            commandLine
-                        ),
-                        token
-                    )
-                )
-        );
-        return command;
-    }
-
-    private static Command Hostile(string commandLine, Option<string> output, Option<string> root)
-    {
-        Option<int> rounds = new("--rounds") { DefaultValueFactory = _ => 3 };
-        Option<double> seconds = new("--seconds")
-        {
-            Description = "Measured time of a case",
-            DefaultValueFactory = _ => 6,
-        };
-        Option<string> loads = new("--loads")
-        {
-            Description = string.Join(", ", HostileLoads.All.Select(load => load.Name)),
-            DefaultValueFactory = _ => "",
-        };
-        Option<bool> etcd = new("--etcd") { Description = "The members are etcd's" };
-        Command command = new("hostile", "puts of one client beside callers that mean no good")
-        {
-            rounds,
-            seconds,
-            loads,
-            etcd,
-            output,
-            root,
-        };
-        command.SetAction(
-            (parsed, token) =>
-                WithRootAsync(parsed.GetValue(root)!, r =>
-                    HostileRun.RunAsync(
-                        new HostileRun.Options(
-                            parsed.GetValue(rounds),
-                            parsed.GetValue(seconds),
-                            parsed.GetValue(loads)!.Split(',', StringSplitOptions.RemoveEmptyEntries),
-                            parsed.GetValue(etcd),
-                            r,
-                            Output(parsed.GetValue(output)!, "hostile"),
                             commandLine
                         ),
                         token

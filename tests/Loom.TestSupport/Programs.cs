@@ -13,11 +13,7 @@ internal static class Programs
     /// <summary>Returns the absolute path, which <see cref="Interop.Run"/> takes too.</summary>
     public static string Require(string program)
     {
-        string? path = (Directory.Exists(Folder) ? Directory.GetDirectories(Folder) : [])
-            .Where(package => File.Exists(Path.Combine(package, "complete")))
-            .OrderDescending(StringComparer.Ordinal)
-            .Select(package => Path.Combine(package, "bin", program))
-            .FirstOrDefault(File.Exists);
+        string? path = Find(program);
         if (path is null)
         {
             TestRun.Lack($"{program} is not in {Folder} (.ci/programs full)");
@@ -25,6 +21,14 @@ internal static class Programs
 
         return path;
     }
+
+    /// <summary>The absolute path in the newest package that has the program; null: none has it.</summary>
+    public static string? Find(string program) =>
+        (Directory.Exists(Folder) ? Directory.GetDirectories(Folder) : [])
+            .Where(package => File.Exists(Path.Combine(package, "complete")))
+            .OrderDescending(StringComparer.Ordinal)
+            .Select(package => Path.Combine(package, "bin", program))
+            .FirstOrDefault(File.Exists);
 
     /// <summary>The path of etcd or etcdctl in this release.</summary>
     public static string Require(string program, EtcdRelease release) =>

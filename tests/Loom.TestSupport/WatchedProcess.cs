@@ -48,7 +48,7 @@ internal class WatchedProcess : IDisposable
         ConcurrentQueue<string> ofThisLife = errors = [];
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         process = Process.Start(start)!;
-        process.OutputDataReceived += (_, line) => Note(line.Data);
+        process.OutputDataReceived += (_, line) => OnOutput(line.Data);
         process.ErrorDataReceived += (_, line) =>
         {
             Note(line.Data);
@@ -130,6 +130,9 @@ internal class WatchedProcess : IDisposable
         process?.Dispose();
         process = null;
     }
+
+    /// <summary>Gets each line of standard output, and null at its end.</summary>
+    protected virtual void OnOutput(string? line) => Note(line);
 
     private void Signal(int signal)
     {

@@ -7,12 +7,10 @@ namespace Loom.Bench.Cluster;
 /// <summary>
 /// The side-by-side load: every peer runs at once but only one is loaded at a time, interleaved in rounds, and each
 /// cell is the median of its rounds.
-/// Every round counts, from the first second: who needs to warm up shows it.
+/// Every round counts, from the first second, so a peer that needs to warm up shows it. Ratios are to the first peer.
 /// </summary>
 internal static class ClusterRun
 {
-    private static string Baseline => EtcdPeer.Title;
-
     public sealed record Options(
         Cell[] Cells,
         double Seconds,
@@ -28,6 +26,7 @@ internal static class ClusterRun
     public static async Task<int> RunAsync(Options options, CancellationToken token)
     {
         List<IPeer> peers = [.. options.Peers.Select(p => Create(p, Path.Combine(options.Root, p.Split('=')[0])))];
+        IPeer[] given = [.. peers];
         List<LoadResult> all = [];
         try
         {
@@ -39,9 +38,9 @@ internal static class ClusterRun
                 {
                     await api.LoadKeysAsync(options.Keys, options.ValueSize, token);
                 }
-                else if (peer is OtherPeer other)
+                else if (peer is GaleraPeer galera)
                 {
-                    other.LoadKeys(options.Keys, options.ValueSize);
+                    galera.LoadKeys(options.Keys, options.ValueSize);
                 }
             }
 
@@ -74,35 +73,16 @@ internal static class ClusterRun
             }
         }
 
-        LoadResult[] medians =
-        [
-            .. all.GroupBy(r => (r.Peer, r.Operation, r.Clients))
-                .Select(g => g.OrderBy(r => r.OpsPerSecond).ElementAt(g.Count() / 2)),
-        ];
-        await Report.WriteAsync(
-            Path.GetDirectoryName(options.Output) ?? ".",
-            Path.GetFileName(options.Output),
-            options.CommandLine,
-            Baseline,
-            medians,
-            peers.Select(p => (p.Name, p.Meaning))
-        );
-        string chart = RatioChart.Draw("Loom gRPC", Baseline, medians);
-        await File.WriteAllTextAsync(options.Output + ".svg", chart, token);
-        string goals = Goals.Table(Baseline, peers.OfType<OtherPeer>().Select(peer => peer.Name), medians);
-        Console.WriteLine(goals);
-        await Page.FillAsync(options.Output, "cluster", goals, token);
+        string[] others = [.. given.OfType<GaleraPeer>().Select(peer => peer.Name)];
+        string goals =
+            given[0] is EtcdPeer ? "\n## Goals\n\n" + Goals.Table(given[0].Name, others, Report.Medians(all)) : "";
+        await Report.WriteAsync(options.Output, Report.Table(options.CommandLine, given, all) + goals, token);
         return 0;
     }
 
     private static async Task<LoadResult> MeasureAsync(IPeer peer, Cell cell, Options options, CancellationToken token)
     {
         LoadSpec spec = new(cell.Operation, cell.Clients, options.Seconds, 0, options.ValueSize, options.Keys);
-        if (peer.Nodes.Count == 0)
-        {
-            return await peer.RunAsync(spec, token);
-        }
-
         await using Meter meter = new(peer.Nodes, await peer.LeaderAsync());
         LoadResult result = await peer.RunAsync(spec, token);
         return result with { Servers = await meter.StopAsync() };
@@ -116,14 +96,11 @@ internal static class ClusterRun
             "library" => new LibraryPeer(root),
             "dotnext" => new StockPeer(safe: false, root),
             "dotnext-safe" => new StockPeer(safe: true, root),
-            "redis" => new RedisPeer(root),
-            "postgres" => new PostgresPeer(root),
-            "zookeeper" => new ZooKeeperPeer(root),
             "galera" => new GaleraPeer(root),
             _ when name.Split('=') is [string title, string program] => new LoomNodePeer(root)
             {
                 Title = title,
-                Program = program,
+                Program = Path.GetFullPath(program),
             },
             _ => throw new ArgumentException($"no peer '{name}'"),
         };

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Loom.TestSupport;
 
 namespace Loom.Bench.Cluster;
 
@@ -11,9 +12,6 @@ internal abstract class ConsolePeer(string root) : IPeer
 {
     private readonly ChildProcess?[] nodes = new ChildProcess?[3];
     private int[] ports = [];
-
-    /// <summary>The Loom.Bench.dll of another build, which runs the nodes. Null: this one.</summary>
-    public string? Build { get; init; }
 
     public abstract string Name { get; }
 
@@ -29,7 +27,7 @@ internal abstract class ConsolePeer(string root) : IPeer
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(root);
-        ports = Ports.Free(6);
+        ports = FreePorts.Take(6);
         for (int i = 0; i < nodes.Length; i++)
         {
             await StartNodeAsync(i);
@@ -42,19 +40,17 @@ internal abstract class ConsolePeer(string root) : IPeer
 
     public ChildProcess Node(int index) => nodes[index] ?? throw new InvalidOperationException("not started");
 
-    protected string LogOf(int index) => Path.Combine(root, $"n{index + 1}.log");
-
     public async Task StartNodeAsync(int index)
     {
         string directory = Path.Combine(root, "n" + (index + 1).ToString(CultureInfo.InvariantCulture));
         Directory.CreateDirectory(directory);
         nodes[index]?.Dispose();
-        ChildProcess node = ChildProcess.StartSelf(NodeArguments(index, ports, directory), LogOf(index), Build);
+        ChildProcess node = ChildProcess.OfRole(NodeArguments(index, ports, directory));
         nodes[index] = node;
-        string? line = await node.Output.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
+        string? line = await node.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60));
         if (line != "started")
         {
-            throw new InvalidOperationException($"{Name}: node {index + 1} did not start: {line}; see {root}");
+            throw new InvalidOperationException($"{Name}: node {index + 1} did not start: {line}\n{node.Tail()}");
         }
     }
 
@@ -77,14 +73,13 @@ internal abstract class ConsolePeer(string root) : IPeer
             await Task.Delay(50, cancellationToken);
         }
 
-        throw new InvalidOperationException($"{Name}: no leader after 30 s; see {root}");
+        throw new InvalidOperationException($"{Name}: no leader after 30 s\n{Node(0).Tail()}");
     }
 
     public async Task<string?> AskAsync(int index, string line)
     {
-        await Node(index).Input.WriteLineAsync(line);
-        await Node(index).Input.FlushAsync();
-        return await Node(index).Output.ReadLineAsync();
+        Node(index).Say(line);
+        return await Node(index).ReadLineAsync();
     }
 
     public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)

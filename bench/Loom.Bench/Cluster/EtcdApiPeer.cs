@@ -1,10 +1,10 @@
-using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Wire;
+using Loom.TestSupport;
 
 namespace Loom.Bench.Cluster;
 
@@ -45,17 +45,6 @@ internal abstract class EtcdApiPeer(string root) : IPeer
         }
     }
 
-    /// <summary>What each call of the load carries besides, a token for example.</summary>
-    public IReadOnlyList<(string Name, string Value)> Headers
-    {
-        get;
-        set
-        {
-            field = value;
-            Disconnect();
-        }
-    } = [];
-
     public bool Supports(string operation) =>
         operation
             is "put"
@@ -68,17 +57,12 @@ internal abstract class EtcdApiPeer(string root) : IPeer
                 or StockLoad.Put
                 or StockLoad.Get;
 
-    protected abstract (string File, IEnumerable<string> Arguments) Command(
-        int index,
-        int[] clientPorts,
-        int[] peerPorts,
-        string directory
-    );
+    protected abstract string[] Command(int index, int[] clientPorts, int[] peerPorts, string directory);
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(root);
-        int[] ports = Ports.Free(2 * Count);
+        int[] ports = FreePorts.Take(2 * Count);
         clientPorts = ports[..Count];
         peerPorts = ports[Count..];
         for (int i = 0; i < Count; i++)
@@ -110,11 +94,10 @@ internal abstract class EtcdApiPeer(string root) : IPeer
             }
             catch (RpcException exception)
             {
-                if (DateTime.UtcNow > until || nodes[index].HasExited)
+                if (DateTime.UtcNow > until || !nodes[index].IsRunning)
                 {
-                    string log = string.Join('\n', File.ReadLines(LogOf(index)).TakeLast(10));
                     throw new InvalidOperationException(
-                        $"{Name}: a member does not serve; its log ends with\n{log}",
+                        $"{Name}: a member does not serve; its log ends with\n{nodes[index].Tail(10)}",
                         exception
                     );
                 }
@@ -124,25 +107,12 @@ internal abstract class EtcdApiPeer(string root) : IPeer
         }
     }
 
-    public string LogOf(int index) =>
-        Path.Combine(root, string.Create(CultureInfo.InvariantCulture, $"n{index + 1}.log"));
-
-    public string DirectoryOf(int index) =>
-        Path.Combine(root, "n" + (index + 1).ToString(CultureInfo.InvariantCulture));
-
     /// <summary>kill -9, what is to be done while it is down, and a new process.</summary>
     public ChildProcess RestartNode(int index, Action? meanwhile = null)
     {
         nodes[index].Dispose();
         meanwhile?.Invoke();
         return nodes[index] = StartNode(index);
-    }
-
-    public ChildProcess StartNode(int index)
-    {
-        string directory = DirectoryOf(index);
-        (string file, IEnumerable<string> arguments) = Command(index, clientPorts, peerPorts, directory);
-        return ChildProcess.Start(file, arguments, LogOf(index));
     }
 
     /// <summary>Index of the leader, asked through Maintenance.Status of every endpoint.</summary>
@@ -173,23 +143,15 @@ internal abstract class EtcdApiPeer(string root) : IPeer
             await Task.Delay(50);
         }
 
-        throw new InvalidOperationException($"{Name}: no leader; see {root}");
+        throw new InvalidOperationException($"{Name}: no leader\n{nodes[0].Tail()}");
     }
 
     public Task LoadKeysAsync(int keys, int valueSize, CancellationToken cancellationToken) =>
-        LoadKeysAsync(0, keys, valueSize, isShuffled: false, cancellationToken);
+        LoadKeysAsync(0, keys, valueSize, cancellationToken);
 
     /// <summary>Puts the keys from the number <paramref name="first"/> on, until there are <paramref name="keys"/>.</summary>
-    public async Task LoadKeysAsync(
-        int first,
-        int keys,
-        int valueSize,
-        bool isShuffled,
-        CancellationToken cancellationToken
-    )
+    public async Task LoadKeysAsync(int first, int keys, int valueSize, CancellationToken cancellationToken)
     {
-        // A prime above every count of keys: its multiples meet each key once.
-        long step = isShuffled ? 2_654_435_761 : 1;
         int size = Math.Clamp((1 << 20) / valueSize, 1, 100);
         GrpcChannel[] channels = [.. (Entrances ?? [0, 1, 2]).Select(i => Open(Endpoints[i]))];
         KV.KVClient[] clients = [.. channels.Select(channel => new KV.KVClient(channel))];
@@ -205,7 +167,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
                     txn.Success.Add(
                         new RequestOp
                         {
-                            RequestPut = new PutRequest { Key = Key((int)(k * step % keys)), Value = value },
+                            RequestPut = new PutRequest { Key = Key(k), Value = value },
                         }
                     );
                 }
@@ -264,6 +226,9 @@ internal abstract class EtcdApiPeer(string root) : IPeer
             }
         );
 
+    private ChildProcess StartNode(int index) =>
+        ChildProcess.Of(Command(index, clientPorts, peerPorts, Path.Combine(root, $"n{index + 1}")));
+
     /// <summary>Connections over all entrances; those that live since the last load serve the next one.</summary>
     private Http2Connection[] Connect(int clients)
     {
@@ -275,7 +240,7 @@ internal abstract class EtcdApiPeer(string root) : IPeer
                 continue;
             }
 
-            Http2Connection connection = new(Endpoints[entrances[i % entrances.Length]], Headers);
+            Http2Connection connection = new(Endpoints[entrances[i % entrances.Length]]);
             if (i < connections.Count)
             {
                 connections[i].Dispose();

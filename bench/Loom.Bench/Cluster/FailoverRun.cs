@@ -68,9 +68,7 @@ internal static class FailoverRun
             );
         }
 
-        Directory.CreateDirectory(Path.GetDirectoryName(output) ?? ".");
-        await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
-        Console.WriteLine(text.ToString());
+        await Report.WriteAsync(output, text.ToString(), token);
         return
             results.Where(r => r.Key.StartsWith("Loom", StringComparison.Ordinal)).Sum(r => r.Value.Sum(x => x.Lost))
             == 0

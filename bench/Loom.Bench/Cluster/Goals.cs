@@ -4,7 +4,7 @@ using System.Text;
 namespace Loom.Bench.Cluster;
 
 /// <summary>
-/// What <c>cluster</c> is to show of the node, beside etcd in the same run: docs/performance.md has this table.
+/// What <c>cluster</c> is to show of the node, beside etcd in the same run.
 /// </summary>
 internal static class Goals
 {

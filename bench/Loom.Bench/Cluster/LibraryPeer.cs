@@ -11,7 +11,7 @@ internal sealed class LibraryPeer(string root) : ConsolePeer(root)
 
     public override string Meaning => "flushed on a majority, applied where it was asked";
 
-    /// <summary>Its reads are linearizable. Local ones wait for nothing: <c>bench local</c> measures them.</summary>
+    /// <summary>Its reads are linearizable. Local ones wait for nothing: <c>embedded</c> measures them.</summary>
     public override bool Supports(string operation) => operation is "put" or "get";
 
     protected override bool LoadOnLeaderOnly => false;

@@ -35,7 +35,7 @@ internal sealed record LoadResult
     public long Calls { get; init; }
     public long Errors { get; init; }
 
-    /// <summary>What the members took; null where nobody looked.</summary>
+    /// <summary>What the members took; null: not measured.</summary>
     public ServerUse? Servers { get; init; }
 }
 

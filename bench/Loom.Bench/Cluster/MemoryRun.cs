@@ -55,7 +55,7 @@ internal static class MemoryRun
                     $"| {peer.Name} | {Each(idle.CpuSeconds, 100 / idle.Seconds, "0.00")} | {Each(idle.Switches, 1 / idle.Seconds, "0")} | {Resident(idle)} |";
                 for (int i = 0; i < keys.Length; i++)
                 {
-                    await peer.LoadKeysAsync(i == 0 ? 0 : keys[i - 1], keys[i], valueSize, isShuffled: false, token);
+                    await peer.LoadKeysAsync(i == 0 ? 0 : keys[i - 1], keys[i], valueSize, token);
                     await Task.Delay(Settling, token);
                     row += $" {Resident(await RestAsync(peer, token))} |";
                 }
@@ -66,10 +66,7 @@ internal static class MemoryRun
         }
 
         text.Append(table);
-        Directory.CreateDirectory(Path.GetDirectoryName(output) ?? ".");
-        await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
-        await Page.FillAsync(output, "memory", table.ToString(), token);
-        Console.WriteLine(text.ToString());
+        await Report.WriteAsync(output, text.ToString(), token);
         return 0;
     }
 

@@ -15,10 +15,6 @@ internal static class NodeBuild
 
     public static string Program => Given ?? Published.Value;
 
-    /// <summary>How to run a program of ours with arguments: an assembly needs the runtime's host.</summary>
-    public static (string File, IEnumerable<string> Arguments) Command(string program, IEnumerable<string> arguments) =>
-        program.EndsWith(".dll", StringComparison.Ordinal) ? ("dotnet", [program, .. arguments]) : (program, arguments);
-
     private static string Publish()
     {
         string directory = Path.GetFullPath(Path.Combine("artifacts", "bench-node"));

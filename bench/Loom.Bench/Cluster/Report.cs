@@ -1,43 +1,18 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 
 namespace Loom.Bench.Cluster;
 
-/// <summary>
-/// Writes a run's results as JSON and as a Markdown table whose ratios are to a baseline of the same run.
-/// </summary>
+/// <summary>The page of a run, and the table of <c>cluster</c>, whose ratios are to a peer of the same run.</summary>
 internal static class Report
 {
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
-
-    public static async Task WriteAsync(
-        string directory,
-        string name,
-        string command,
-        string baseline,
-        IReadOnlyList<LoadResult> results,
-        IEnumerable<(string Name, string Meaning)> peers
-    )
+    /// <summary>Prints the page, and writes it to <paramref name="output"/> with the extension md.</summary>
+    public static async Task WriteAsync(string output, string page, CancellationToken token)
     {
-        Directory.CreateDirectory(directory);
-        object document = new
-        {
-            command,
-            machine = Machine(),
-            commit = Commit(),
-            date = DateTime.UtcNow.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture),
-            baseline,
-            results,
-        };
-        await File.WriteAllTextAsync(
-            Path.Combine(directory, name + ".json"),
-            JsonSerializer.Serialize(document, Indented)
-        );
-        string table = Table(command, baseline, results, peers);
-        await File.WriteAllTextAsync(Path.Combine(directory, name + ".md"), table);
-        Console.WriteLine(table);
+        Console.WriteLine(page);
+        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(output))!);
+        await File.WriteAllTextAsync(output + ".md", page, token);
     }
 
     public static string Machine() =>
@@ -58,23 +33,27 @@ internal static class Report
         }
     }
 
-    private static string Table(
-        string command,
-        string baseline,
-        IReadOnlyList<LoadResult> results,
-        IEnumerable<(string Name, string Meaning)> peers
-    )
+    /// <summary>For each peer and cell, the round in the middle by throughput.</summary>
+    public static LoadResult[] Medians(IEnumerable<LoadResult> rounds) =>
+        [
+            .. rounds
+                .GroupBy(r => (r.Peer, r.Operation, r.Clients))
+                .Select(g => g.OrderBy(r => r.OpsPerSecond).ElementAt(g.Count() / 2)),
+        ];
+
+    public static string Table(string command, IReadOnlyList<IPeer> peers, IReadOnlyList<LoadResult> rounds)
     {
+        string baseline = peers[0].Name;
         StringBuilder text = new();
         text.AppendLine(CultureInfo.InvariantCulture, $"`{command}`").AppendLine();
         text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"Commit {Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Machine()}. Closed loop; medians of interleaved rounds, from the first second after the start. Ratio = throughput / {baseline}'s at the same operation and number of clients (gRPC put's for library puts)."
+                $"Commit {Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Machine()}. Closed loop; medians of interleaved rounds, from the first second after the start. Ratio = throughput / that of {baseline} in the same round: the median, and the least to the most."
             )
             .AppendLine();
-        foreach ((string name, string meaning) in peers)
+        foreach (IPeer peer in peers)
         {
-            text.AppendLine(CultureInfo.InvariantCulture, $"- {name}: an acknowledgement means {meaning}.");
+            text.AppendLine(CultureInfo.InvariantCulture, $"- {peer.Name}: an acknowledgement means {peer.Meaning}.");
         }
 
         text.AppendLine()
@@ -83,26 +62,17 @@ internal static class Report
             )
             .AppendLine("|---|---|---|---|---|---|---|---|---|---|---|---|");
         foreach (
-            LoadResult r in results
+            LoadResult r in Medians(rounds)
                 .OrderBy(r => r.Operation, StringComparer.Ordinal)
                 .ThenBy(r => r.Clients)
                 .ThenBy(r => r.Peer, StringComparer.Ordinal)
         )
         {
-            text.AppendLine(Row(r, Ratio(r, baseline, results)));
+            text.AppendLine(Row(r, Ratios(r, baseline, rounds)));
         }
 
         return text.ToString();
     }
-
-    /// <summary>Throughput over that of the baseline in the same cell; null if there is none.</summary>
-    public static double? Ratio(LoadResult result, string baseline, IReadOnlyList<LoadResult> results) =>
-        results.FirstOrDefault(r =>
-            r.Peer == baseline && r.Operation == result.Operation && r.Clients == result.Clients
-        )
-            is { OpsPerSecond: > 0 } reference
-            ? result.OpsPerSecond / reference.OpsPerSecond
-            : null;
 
     /// <summary>A result while the run goes on.</summary>
     public static string Line(LoadResult r) =>
@@ -111,10 +81,24 @@ internal static class Report
             $"{r.Operation}/{r.Clients} {r.Peer}: {r.OpsPerSecond:N0}/s, p50 {r.P50Milliseconds:0.00}, p99 {r.P99Milliseconds:0.00} ms, CPU {CpuOf(r)} µs, switches {SwitchesOf(r)}, client {r.ClientMicrosPerOp:0.0} µs, {r.Errors} errors"
         );
 
-    private static string Row(LoadResult r, double? ratio) =>
+    /// <summary>Each ratio is of one round, so that other work on the machine falls on both peers.</summary>
+    private static string Ratios(LoadResult cell, string baseline, IReadOnlyList<LoadResult> rounds)
+    {
+        double[] ratios = [.. Rates(cell.Peer).Zip(Rates(baseline), (ours, theirs) => ours / theirs).Order()];
+        return cell.Peer == baseline || ratios.Length == 0
+            ? ""
+            : FormattableString.Invariant($"{ratios[ratios.Length / 2]:0.00} ({ratios[0]:0.00} to {ratios[^1]:0.00})");
+
+        IEnumerable<double> Rates(string peer) =>
+            rounds
+                .Where(r => r.Peer == peer && r.Operation == cell.Operation && r.Clients == cell.Clients)
+                .Select(r => r.OpsPerSecond);
+    }
+
+    private static string Row(LoadResult r, string ratio) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"| {r.Operation} | {r.Clients} | {r.Peer} | {r.OpsPerSecond:N0} | {ratio:0.00} | {r.P50Milliseconds:0.00} | {r.P99Milliseconds:0.00} | {CpuOf(r)} | {SwitchesOf(r)} | {r.ClientMicrosPerOp:0.0} | {r.Servers?.ResidentBytes.Max() >> 20} | {r.Errors} |"
+            $"| {r.Operation} | {r.Clients} | {r.Peer} | {r.OpsPerSecond:N0} | {ratio} | {r.P50Milliseconds:0.00} | {r.P99Milliseconds:0.00} | {CpuOf(r)} | {SwitchesOf(r)} | {r.ClientMicrosPerOp:0.0} | {r.Servers?.ResidentBytes.Max() >> 20} | {r.Errors} |"
         );
 
     private static string CpuOf(LoadResult r) =>

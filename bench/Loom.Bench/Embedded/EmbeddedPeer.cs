@@ -4,7 +4,7 @@ using Loom.Bench.Cluster;
 
 namespace Loom.Bench.Embedded;
 
-/// <summary>Three applications with one build of the library.</summary>
+/// <summary>Three applications with the library.</summary>
 internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
 {
     public override string Name => "Loom library";
@@ -18,7 +18,7 @@ internal sealed class EmbeddedPeer(string root) : ConsolePeer(root)
     public async Task<double> NumberAsync(int node, string question) =>
         double.Parse(
             await AskAsync(node, question)
-                ?? throw new InvalidOperationException($"a node has ended: {File.ReadAllText(LogOf(node))}"),
+                ?? throw new InvalidOperationException($"a node has ended: {Node(node).Tail()}"),
             CultureInfo.InvariantCulture
         );
 

@@ -31,15 +31,15 @@ internal static class FleetRun
                     "start" => ObserverStart.MeasureAsync(root, token),
                     "failover" => SourceFailover.MeasureAsync(root, token),
                     "client" => ClientSpeed.MeasureAsync(root, token),
+                    "burst" => ClientBurst.MeasureAsync(root, token),
                     _ => throw new ArgumentException($"There is no part {part}.", nameof(parts)),
                 }
             );
-            Array.ForEach(table, Console.WriteLine);
+            Array.ForEach(table, Console.Error.WriteLine);
             lines.AddRange(["", .. table]);
         }
 
-        Directory.CreateDirectory(Path.GetDirectoryName(output) ?? ".");
-        await File.WriteAllLinesAsync(output + ".md", lines, token);
+        await Report.WriteAsync(output, string.Join('\n', lines) + '\n', token);
         return 0;
     }
 }

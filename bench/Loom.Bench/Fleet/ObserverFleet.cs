@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Loom.Bench.Cluster;
+using Loom.TestSupport;
 
 namespace Loom.Bench.Fleet;
 
@@ -16,7 +17,9 @@ internal sealed class ObserverFleet(LoomNodePeer cluster, string root) : IDispos
     public Task<double[]> AddAsync(int count, CancellationToken token)
     {
         Directory.CreateDirectory(root);
-        return Task.WhenAll(Ports.Free(count).Select(port => StartAsync($"http://127.0.0.1:{port}", token)).ToArray());
+        return Task.WhenAll(
+            FreePorts.Take(count).Select(port => StartAsync($"http://127.0.0.1:{port}", token)).ToArray()
+        );
     }
 
     public void Dispose()
@@ -27,8 +30,7 @@ internal sealed class ObserverFleet(LoomNodePeer cluster, string root) : IDispos
 
     private async Task<double> StartAsync(string endpoint, CancellationToken token)
     {
-        string log = Path.Combine(root, $"o{Nodes.Count}.log");
-        (string file, IEnumerable<string> arguments) = NodeBuild.Command(
+        string[] command = NodeProgram.Command(
             NodeBuild.Program,
             [
                 "serve",
@@ -40,17 +42,15 @@ internal sealed class ObserverFleet(LoomNodePeer cluster, string root) : IDispos
             ]
         );
         long began = Stopwatch.GetTimestamp();
-        ChildProcess node = ChildProcess.Start(file, arguments, log);
+        ChildProcess node = ChildProcess.Of(command);
         Nodes.Add(node);
         Endpoints.Add(endpoint);
         while (!await IsReadyAsync(endpoint, token))
         {
             TimeSpan waited = Stopwatch.GetElapsedTime(began);
-            if (node.HasExited || waited > TimeSpan.FromMinutes(3))
+            if (!node.IsRunning || waited > TimeSpan.FromMinutes(3))
             {
-                throw new InvalidOperationException(
-                    $"An observer is not ready. Its log ends with\n{string.Join('\n', File.ReadLines(log).TakeLast(10))}"
-                );
+                throw new InvalidOperationException($"An observer is not ready. Its log ends with\n{node.Tail(10)}");
             }
 
             // Fifty that are asked often would take the cores from the observers.

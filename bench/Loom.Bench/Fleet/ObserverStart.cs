@@ -50,8 +50,9 @@ internal static class ObserverStart
             .. Enumerable
                 .Range(0, 3)
                 .Select(i =>
-                    File.ReadLines(cluster.LogOf(i))
-                        .Count(line => line.Contains("has captured its state", StringComparison.Ordinal))
+                    cluster
+                        .Nodes[i]
+                        .Lines.Count(line => line.Contains("has captured its state", StringComparison.Ordinal))
                 ),
         ];
 }

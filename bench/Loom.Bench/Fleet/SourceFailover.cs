@@ -77,7 +77,7 @@ internal static class SourceFailover
         Task watching = WatchAsync(watch.ResponseStream, seen, token);
         Task<(List<long> Acknowledged, int Failed)> writing = WriteAsync(new KV.KVClient(channel), token);
         await Task.Delay(TimeSpan.FromSeconds(1), token);
-        (freezes ? () => cluster.Nodes[source].Freeze(true) : (Action)cluster.Nodes[source].Kill)();
+        (freezes ? cluster.Nodes[source].Pause : (Action)cluster.Nodes[source].Kill)();
         (List<long> acknowledged, int failed) = await writing;
         await watching.WaitAsync(TimeSpan.FromSeconds(30), token);
         long wrong = Math.Abs(seen.Count - acknowledged.Count) + seen.Where((one, i) => one.Version != i + 1).Count();

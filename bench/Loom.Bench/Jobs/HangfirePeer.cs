@@ -2,16 +2,15 @@ using Hangfire;
 using Hangfire.Logging;
 using Hangfire.PostgreSql;
 using Hangfire.PostgreSql.Factories;
-using Loom.Bench.Others;
 using Npgsql;
 
 namespace Loom.Bench.Jobs;
 
-/// <summary>Hangfire's client and server in this process, on the three servers of <see cref="PostgresPeer"/>.</summary>
+/// <summary>Hangfire's client and server in this process, on the three servers of <see cref="PostgresServers"/>.</summary>
 internal sealed class HangfirePeer(string root) : IAsyncDisposable
 {
     private static readonly string Payload = new('x', JobLoad.PayloadBytes);
-    private readonly PostgresPeer postgres = new(root);
+    private readonly PostgresServers postgres = new(root);
 
     /// <summary>
     /// A commit waits for a standby's flush and not for its apply, as in Loom. Statements are prepared, connections

@@ -13,11 +13,6 @@ internal static class JobsCommand
         AllowMultipleArgumentsPerToken = true,
     }.AcceptOnlyFromAmong("loom", "hangfire", "takeover", "delayed", "schedules", "graphs");
 
-    private static readonly Option<string?> Before = new("--before")
-    {
-        Description = "The Loom.Bench.dll of an earlier build. Its jobs per second are measured in the same rounds",
-    };
-
     private static readonly Option<int> Rounds = Count("--rounds", 3, "Interleaved rounds");
     private static readonly Option<int> Backlog = Count("--backlog", 256, "The most jobs that wait or run");
     private static readonly Option<int> Held = Count("--held", 1000, "Jobs that the killed member holds");
@@ -58,7 +53,6 @@ internal static class JobsCommand
             LoomWorkers,
             HangfireWorkers,
             Held,
-            Before,
             output,
             root,
         };
@@ -75,7 +69,6 @@ internal static class JobsCommand
                             Program.Numbers(parsed.GetValue(LoomWorkers)!),
                             Program.Numbers(parsed.GetValue(HangfireWorkers)!),
                             parsed.GetValue(Held),
-                            parsed.GetValue(Before),
                             directory,
                             Program.Output(parsed.GetValue(output)!, "jobs"),
                             commandLine

@@ -1,3 +1,5 @@
+using Loom.Bench.Cluster;
+
 namespace Loom.Bench.Jobs;
 
 /// <summary>Jobs per second of Loom and of Hangfire in interleaved rounds, and then the takeovers.</summary>
@@ -18,9 +20,7 @@ internal static class JobsRun
         }
 
         string text = JobsReport.Text(options, cells, takeovers, await AtScaleAsync(options, token));
-        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(options.Output))!);
-        await File.WriteAllTextAsync(options.Output + ".md", text, token);
-        Console.WriteLine(text);
+        await Report.WriteAsync(options.Output, text, token);
         return takeovers.All(takeover => takeover is { Last: not null, Audit.IsClean: true }) ? 0 : 1;
     }
 
@@ -41,19 +41,12 @@ internal static class JobsRun
     private static async Task<List<JobCell>> RatesAsync(Options options, CancellationToken token)
     {
         await using JobsPeer loom = new(Path.Combine(options.Root, "loom"));
-        await using JobsPeer before = new(Path.Combine(options.Root, "before")) { Build = options.Before };
         await using HangfirePeer hangfire = new(Path.Combine(options.Root, "postgres"));
         List<JobCell> cells = [];
         if (options.Parts.Contains("loom"))
         {
             await loom.StartAsync(token);
             cells.AddRange(options.LoomWorkers.SelectMany(workers => CellsOf(loom, workers, token)));
-        }
-
-        if (options.Before is not null)
-        {
-            await before.StartAsync(token);
-            cells.AddRange(options.LoomWorkers.SelectMany(workers => CellsOf(before, workers, token)));
         }
 
         if (options.Parts.Contains("hangfire"))
@@ -85,13 +78,9 @@ internal static class JobsRun
 
     private static JobCell[] CellsOf(JobsPeer loom, int workers, CancellationToken token) =>
         [
-            new($"{NameOf(loom)}, in one member (the leader)", true, workers, load =>
-                loom.MeasureAsync(load, false, token)
-            ),
-            new($"{NameOf(loom)}, in all three members", true, workers, load => loom.MeasureAsync(load, true, token)),
+            new("Loom, in one member (the leader)", true, workers, load => loom.MeasureAsync(load, false, token)),
+            new("Loom, in all three members", true, workers, load => loom.MeasureAsync(load, true, token)),
         ];
-
-    private static string NameOf(JobsPeer loom) => loom.Build is null ? "Loom" : "Loom before";
 
     /// <summary>Long polling sends a NOTIFY with each enqueue, which can cost throughput. So both ways are tried.</summary>
     private static JobCell[] CellsOf(HangfirePeer hangfire, int workers, CancellationToken token) =>
@@ -110,7 +99,6 @@ internal static class JobsRun
         int[] LoomWorkers,
         int[] HangfireWorkers,
         int Held,
-        string? Before,
         string Root,
         string Output,
         string CommandLine

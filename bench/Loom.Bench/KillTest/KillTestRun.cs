@@ -79,12 +79,11 @@ internal static class KillTestRun
         peer.Node(c).Kill();
 
         HashSet<long> acknowledged = [];
-        await peer.Node(leader).Input.WriteLineAsync("write 0 256 32");
-        await peer.Node(leader).Input.FlushAsync(token);
+        peer.Node(leader).Say("write 0 256 32");
         Task reader = Task.Run(
             async () =>
             {
-                while (await peer.Node(leader).Output.ReadLineAsync(token) is { } line)
+                while (await peer.Node(leader).ReadLineAsync(token) is { } line)
                 {
                     if (line.StartsWith("a ", StringComparison.Ordinal))
                     {

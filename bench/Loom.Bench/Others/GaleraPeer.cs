@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Loom.Bench.Cluster;
@@ -6,10 +7,11 @@ namespace Loom.Bench.Others;
 
 /// <summary>
 /// Debian's MariaDB with Galera on three nodes. All clients write at the first: writes of one row at two nodes would
-/// conflict, and one of them would fail.
+/// conflict, and one of them would fail. It is measured with puts alone.
 /// </summary>
-internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
+internal sealed class GaleraPeer(string root) : OtherServers(root, portsPerNode: 4), IPeer
 {
+    private const int ReceiveTimeoutMilliseconds = 20_000;
     private const string Server = "/usr/sbin/mariadbd";
     private const string Installer = "/usr/bin/mariadb-install-db";
     private const string Provider = "/usr/lib/galera/libgalera_smm.so";
@@ -24,12 +26,17 @@ internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
     /// <summary>It refuses to run as root.</summary>
     private static readonly string[] AsUser = Environment.IsPrivilegedProcess ? ["--user=mysql"] : [];
 
+    private readonly List<Socket> sockets = [];
+
     public override string Name => $"MariaDB {PeerVersion.Of(Server, "--version")} with Galera";
 
-    public override string Meaning =>
-        "flushed at one node and received by the other two, which apply and flush it later";
+    public string Meaning => "flushed at one node and received by the other two, which apply and flush it later";
 
-    public override async Task StartAsync(CancellationToken cancellationToken)
+    public bool Supports(string operation) => operation == "put";
+
+    public Task<int> LeaderAsync() => Task.FromResult(0);
+
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
         Require("mariadb-server galera-4", Server, Installer, Provider);
         for (int i = 0; i < Ports.Length; i++)
@@ -37,7 +44,7 @@ internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
             Directory.CreateDirectory(DirectoryOf(i));
             string[] common = ["--no-defaults", .. AsUser, $"--datadir={DirectoryOf(i)}"];
             Run(Installer, [.. common, "--auth-root-authentication-method=normal", "--skip-test-db"]);
-            StartNode(i, Server, [.. common, .. ServerSettings(i), .. GaleraSettings(i)]);
+            StartNode(Server, [.. common, .. ServerSettings(i), .. GaleraSettings(i)]);
             await UntilAsync(() => HasStatus(i, "wsrep_local_state_comment", "Synced"), cancellationToken);
         }
 
@@ -48,7 +55,7 @@ internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
     }
 
     /// <summary>So that the load overwrites rows from its first second, as it does with Loom and etcd.</summary>
-    public override void LoadKeys(int keys, int valueSize)
+    public void LoadKeys(int keys, int valueSize)
     {
         using Socket socket = Dial(0, MySqlWire.LogIn);
         foreach (int[] batch in Enumerable.Range(0, keys).Chunk(100))
@@ -58,17 +65,56 @@ internal sealed class GaleraPeer(string root) : OtherPeer(root, portsPerNode: 4)
         }
     }
 
-    protected override Socket Connect() => Dial(0, socket =>
+    public async Task<LoadResult> RunAsync(LoadSpec spec, CancellationToken cancellationToken)
+    {
+        while (sockets.Count < spec.Clients)
+        {
+            sockets.Add(Connect());
+        }
+
+        Socket[] used = [.. sockets.Take(spec.Clients)];
+        byte[] request = MySqlWire.Execute(EtcdApiPeer.Key(0).ToByteArray(), new byte[spec.ValueSize]);
+        LoadTotals totals = await Task.Factory.StartNew(
+            () => SocketClients.Run(used, spec, request, MySqlWire.IsWhole, MySqlWire.ErrorOf),
+            TaskCreationOptions.LongRunning
+        );
+        return totals.ToResult(Name, spec);
+    }
+
+    public override ValueTask DisposeAsync()
+    {
+        sockets.ForEach(socket => socket.Dispose());
+        return base.DisposeAsync();
+    }
+
+    private static string Key(int number) => Encoding.ASCII.GetString(EtcdApiPeer.Key(number).Span);
+
+    private Socket Connect() => Dial(0, socket =>
         {
             MySqlWire.LogIn(socket);
             MySqlWire.Prepare(socket, Upsert);
         });
 
-    protected override byte[] Put(string key, byte[] value) => MySqlWire.Execute(Encoding.ASCII.GetBytes(key), value);
-
-    protected override bool IsWhole(ReadOnlySpan<byte> response) => MySqlWire.IsWhole(response);
-
-    protected override string? ErrorOf(ReadOnlySpan<byte> response) => MySqlWire.ErrorOf(response);
+    /// <summary>A connection to a node, after the greeting that its protocol asks for.</summary>
+    private Socket Dial(int index, Action<Socket> greet)
+    {
+        Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        {
+            NoDelay = true,
+            ReceiveTimeout = ReceiveTimeoutMilliseconds,
+        };
+        try
+        {
+            socket.Connect(IPAddress.Loopback, Ports[index]);
+            greet(socket);
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     private string[] ServerSettings(int index) =>
         [

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Loom.Bench.Cluster;
 using Loom.Raft;
 using Loom.Store;
+using Loom.TestSupport;
 
 namespace Loom.Bench.Wan;
 
@@ -21,15 +22,9 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
 
     private LoomStore Far => stores[links.Farthest];
 
-    public static async Task<LibraryReads> OpenAsync(
-        string root,
-        Links links,
-        bool leases,
-        CancellationToken token,
-        PeerRelays? relays = null
-    )
+    public static async Task<LibraryReads> OpenAsync(string root, Links links, bool leases, CancellationToken token)
     {
-        LibraryReads cluster = new(await OpenStoresAsync(root, links, leases, token, relays), links);
+        LibraryReads cluster = new(await OpenStoresAsync(root, links, leases, token), links);
         await cluster.LoadAsync(token);
         return cluster;
     }
@@ -39,19 +34,13 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
         string root,
         Links links,
         bool leases,
-        CancellationToken token,
-        PeerRelays? relays = null
+        CancellationToken token
     )
     {
-        int[] ports = Ports.Free(3);
-        for (int i = 0; i < ports.Length; i++)
-        {
-            relays?.Forward(i, ports[i]);
-        }
-
+        int[] ports = FreePorts.Take(3);
         InitialMember[] members =
         [
-            .. (relays?.Ports ?? ports).Select(
+            .. ports.Select(
                 (port, i) =>
                     new InitialMember(
                         $"n{i}",
@@ -105,10 +94,6 @@ internal sealed class LibraryReads(LoomStore[] stores, Links links) : IAsyncDisp
 
         return (local.Mean, linearizable.Mean, linearizable.Waited);
     }
-
-    /// <summary>Gets in the farthest datacenter, without writes.</summary>
-    public Task<Samples> GetsAsync(int perSecond, double seconds) =>
-        Samples.AtRateAsync(perSecond, seconds, _ => Far.GetAsync(AnyKey()));
 
     /// <summary>Gets in the farthest datacenter, beside 1,000 puts a second at the leader to other keys.</summary>
     public async Task<Samples> BesideWritesAsync()

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
-using Loom.Bench.Members;
 
 namespace Loom.Bench.Wan;
 

@@ -7,51 +7,22 @@ using System.Threading.Channels;
 namespace Loom.Bench.Wan;
 
 /// <summary>
-/// The network before the peer ports of three members. etcd and Loom both name the caller's peer URL in the first bytes
-/// of each connection. So the relay knows the link, and can delay it, count its traffic, or cut it.
+/// The network before the peer ports of three members of etcd, which cannot delay its own messages as Loom can. A member
+/// names its peer URL in the first bytes of each connection. So the relay knows the link, and delays it.
 /// </summary>
-/// <param name="links">Each direction is delayed by half of its round trip; null: the members hold their own frames.</param>
-internal sealed class PeerRelays(Links? links = null) : IDisposable
+/// <param name="links">Each direction is delayed by half of its round trip.</param>
+internal sealed class PeerRelays(Links links) : IDisposable
 {
     private const int None = -1;
 
     private readonly TcpListener[] listeners = [Listen(), Listen(), Listen()];
-    private readonly TaskCompletionSource disposed = new();
-    private readonly (long Packets, long Bytes)[] traffic = new (long, long)[3];
-    private volatile int cutOff = None;
-    private volatile bool hasUnknownCaller;
 
     /// <summary>Where the other members reach each member.</summary>
     public int[] Ports => [.. listeners.Select(listener => ((IPEndPoint)listener.LocalEndpoint).Port)];
 
     public void Forward(int member, int port) => _ = AcceptAsync(member, port);
 
-    /// <summary>From now on nothing reaches this member or comes from it, not even the end of a connection.</summary>
-    public void CutOff(int member) => cutOff = member;
-
-    /// <summary>What a member has sent and received so far. A packet is what one read of the relay's socket returned.</summary>
-    public (long Packets, long Bytes) TrafficOf(int member)
-    {
-        lock (traffic)
-        {
-            return traffic[member];
-        }
-    }
-
-    /// <summary>A connection whose caller is unknown would escape a cut and a count.</summary>
-    public void RequireKnownCallers()
-    {
-        if (hasUnknownCaller)
-        {
-            throw new InvalidOperationException("A connection did not name its caller, so the figures would be wrong.");
-        }
-    }
-
-    public void Dispose()
-    {
-        Array.ForEach(listeners, listener => listener.Dispose());
-        disposed.TrySetResult();
-    }
+    public void Dispose() => Array.ForEach(listeners, listener => listener.Dispose());
 
     private static TcpListener Listen()
     {
@@ -75,41 +46,19 @@ internal sealed class PeerRelays(Links? links = null) : IDisposable
         caller.NoDelay = true;
         byte[] first = new byte[4096];
         int from = CallerIn(Encoding.ASCII.GetString(first, 0, await caller.ReceiveAsync(first, SocketFlags.Peek)));
-        int[] ends = from == None ? [member] : [from, member];
-        TimeSpan delay = TimeSpan.FromMilliseconds(from == None ? 0 : (links?.Between(from, member) ?? 0) / 2.0);
+        TimeSpan delay = TimeSpan.FromMilliseconds(from == None ? 0 : links.Between(from, member) / 2.0);
         await callee.ConnectAsync(IPAddress.Loopback, port);
-        _ = await Task.WhenAny(CopyAsync(caller, callee, ends, delay), CopyAsync(callee, caller, ends, delay));
-        if (ends.Contains(cutOff))
-        {
-            await disposed.Task;
-        }
+        _ = await Task.WhenAny(CopyAsync(caller, callee, delay), CopyAsync(callee, caller, delay));
     }
 
     /// <summary>The caller names its own URL before those of other members.</summary>
     private int CallerIn(string request)
     {
         int[] places = [.. Ports.Select(port => request.IndexOf($"http://127.0.0.1:{port}", StringComparison.Ordinal))];
-        int caller = Enumerable.Range(0, 3).Where(i => places[i] >= 0).OrderBy(i => places[i]).FirstOrDefault(None);
-        if (caller == None && request.Length > 0)
-        {
-            hasUnknownCaller = true;
-        }
-
-        return caller;
+        return Enumerable.Range(0, 3).Where(i => places[i] >= 0).OrderBy(i => places[i]).FirstOrDefault(None);
     }
 
-    private void Count(int[] ends, int bytes)
-    {
-        lock (traffic)
-        {
-            foreach (int member in ends)
-            {
-                traffic[member] = (traffic[member].Packets + 1, traffic[member].Bytes + bytes);
-            }
-        }
-    }
-
-    private async Task CopyAsync(Socket from, Socket to, int[] ends, TimeSpan delay)
+    private static async Task CopyAsync(Socket from, Socket to, TimeSpan delay)
     {
         Channel<(long At, byte[] Bytes)> held = Channel.CreateBounded<(long, byte[])>(4096);
         Task sending = Task.Factory.StartNew(
@@ -123,11 +72,7 @@ internal sealed class PeerRelays(Links? links = null) : IDisposable
             byte[] buffer = new byte[64 << 10];
             while (await from.ReceiveAsync(buffer) is > 0 and int count)
             {
-                Count(ends, count);
-                if (!ends.Contains(cutOff))
-                {
-                    await held.Writer.WriteAsync((Stopwatch.GetTimestamp(), buffer[..count]));
-                }
+                await held.Writer.WriteAsync((Stopwatch.GetTimestamp(), buffer[..count]));
             }
         }
         finally

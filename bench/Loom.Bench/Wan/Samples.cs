@@ -7,8 +7,6 @@ internal sealed class Samples
 {
     private readonly List<double> times = [];
 
-    public int Count => times.Count;
-
     public double Mean => times.Average();
 
     /// <summary>The calls whose task was not complete at once.</summary>

@@ -7,15 +7,9 @@ namespace Loom.Bench.Wan;
 /// <summary>Linearizable reads over a WAN, with read leases, without them and on etcd, and what the leases cost the writes.</summary>
 internal static class WanReadsRun
 {
-    public static readonly string[] WithLeases = ["--read-leases"];
+    private static readonly string[] WithLeases = ["--read-leases"];
 
-    public static async Task RunAsync(
-        Links links,
-        string root,
-        string output,
-        string commandLine,
-        CancellationToken token
-    )
+    public static async Task<string> MeasureAsync(Links links, string root, CancellationToken token)
     {
         StringBuilder text = new();
         void Add(FormattableString line)
@@ -24,9 +18,8 @@ internal static class WanReadsRun
             Console.Error.WriteLine(line.ToString(CultureInfo.InvariantCulture));
         }
 
-        Add($"`{commandLine}`\n");
         Add(
-            $"Commit {Report.Commit()}, {DateTime.UtcNow:yyyy-MM-dd HH:mm} UTC, {Report.Machine()}. Three voters with 256 B values. The leader is {links.Between(Links.Leader, links.Nearest)} ms from the nearest follower, and {links.Between(Links.Leader, links.Farthest)} ms from the farthest. One trial each.\n"
+            $"Three voters with 256 B values. The leader is {links.Between(Links.Leader, links.Nearest)} ms from the nearest follower, and {links.Between(Links.Leader, links.Farthest)} ms from the farthest. One trial each.\n"
         );
         Add($"| in the library | without leases | with leases | ratio |\n|---|---|---|---|");
         await LibraryAsync(links, root, Add, token);
@@ -53,14 +46,14 @@ internal static class WanReadsRun
                 (double first, double later) = await NodeReads.PauseAsync(
                     peer,
                     links,
-                    freezes ? () => peer.Nodes[victim].Freeze(true) : () => peer.Nodes[victim].Kill(),
+                    freezes ? () => peer.Nodes[victim].Pause() : () => peer.Nodes[victim].Kill(),
                     token
                 );
                 Add($"| {who} is {(freezes ? "frozen" : "killed")} | {first:0} | {later:0} |");
             }
         }
 
-        await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
+        return text.ToString();
     }
 
     private static async Task LibraryAsync(

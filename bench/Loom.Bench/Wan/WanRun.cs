@@ -20,18 +20,13 @@ internal static class WanRun
         CancellationToken token
     )
     {
-        await WritesAsync(wan, root, output, commandLine, token);
-        await WanReadsRun.RunAsync(new Links(wan), root, output + "-reads", commandLine, token);
-        return await WanLinksRun.RunAsync(new Links(wan), root, output + "-links", commandLine, token);
+        string writes = await WritesAsync(wan, root, commandLine, token);
+        string reads = await WanReadsRun.MeasureAsync(new Links(wan), root, token);
+        await Report.WriteAsync(output, $"{writes}\n## Reads\n\n{reads}", token);
+        return 0;
     }
 
-    private static async Task WritesAsync(
-        int[] wan,
-        string root,
-        string output,
-        string commandLine,
-        CancellationToken token
-    )
+    private static async Task<string> WritesAsync(int[] wan, string root, string commandLine, CancellationToken token)
     {
         await using LoomNodePeer peer = new(root, wan);
         await peer.StartAsync(token);
@@ -78,8 +73,6 @@ internal static class WanRun
             }
         }
 
-        Directory.CreateDirectory(Path.GetDirectoryName(output) ?? ".");
-        await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
-        Console.WriteLine(text.ToString());
+        return text.ToString();
     }
 }

@@ -78,7 +78,7 @@ internal static class FirstResponse
         }
 
         private Http2Connection Connect() =>
-            new(endpoint, [])
+            new(endpoint)
             {
                 OnEnd = (_, error) =>
                 {

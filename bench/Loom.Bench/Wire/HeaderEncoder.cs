@@ -8,13 +8,11 @@ namespace Loom.Bench.Wire;
 /// </summary>
 /// <param name="authority">Host and port.</param>
 /// <param name="tableSize">What the server keeps, in bytes; below HTTP/2's default every call has its fields in full.</param>
-/// <param name="extra">Further fields of each call.</param>
-internal sealed class HeaderEncoder(string authority, int tableSize, IEnumerable<(string Name, string Value)> extra)
+internal sealed class HeaderEncoder(string authority, int tableSize)
 {
     private const int DefaultTable = 4096;
     private const int StaticEntries = 61;
     private readonly Dictionary<(string, string), int> sent = [];
-    private readonly (string Name, string Value)[] extra = [.. extra];
     private bool isFirst = true;
     private (string Path, byte[] Block) last = ("", []);
 
@@ -44,7 +42,6 @@ internal sealed class HeaderEncoder(string authority, int tableSize, IEnumerable
                     ("content-type", "application/grpc"),
                     ("user-agent", "loom-bench"),
                     ("te", "trailers"),
-                    .. extra,
                 ]
         )
         {

@@ -44,7 +44,7 @@ internal sealed class Http2Connection : IDisposable
     private bool isReady;
 
     /// <exception cref="SocketException">Nobody listens there.</exception>
-    public Http2Connection(string endpoint, IEnumerable<(string Name, string Value)> headers)
+    public Http2Connection(string endpoint)
     {
         Uri uri = new(endpoint);
         try
@@ -68,7 +68,7 @@ internal sealed class Http2Connection : IDisposable
             throw;
         }
 
-        encoder = new HeaderEncoder(uri.Authority, tableSize, headers);
+        encoder = new HeaderEncoder(uri.Authority, tableSize);
     }
 
     /// <summary>A message that came on a stream.</summary>

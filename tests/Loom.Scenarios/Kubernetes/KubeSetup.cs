@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Loom.Scenarios.Kubernetes;
 
-/// <summary>The files and flags of a kube-apiserver on loopback, with one administrator. The benchmarks use it too.</summary>
+/// <summary>The files and flags of a kube-apiserver on loopback, with one administrator.</summary>
 internal sealed class KubeSetup
 {
     private readonly string token = RandomNumberGenerator.GetHexString(32);

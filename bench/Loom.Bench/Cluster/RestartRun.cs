@@ -3,10 +3,9 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
-using Loom.Bench.Cluster;
 using Loom.Bench.Wire;
 
-namespace Loom.Bench.State;
+namespace Loom.Bench.Cluster;
 
 /// <summary>
 /// How soon members serve after <c>kill -9</c>, from the start of the process on: one of three to its first
@@ -70,10 +69,7 @@ internal static class RestartRun
         }
 
         text.Append(table);
-        Directory.CreateDirectory(Path.GetDirectoryName(output) ?? ".");
-        await File.WriteAllTextAsync(output + ".md", text.ToString(), token);
-        await Page.FillAsync(output, "restart", table.ToString(), token);
-        Console.WriteLine(text.ToString());
+        await Report.WriteAsync(output, text.ToString(), token);
         return 0;
     }
 

@@ -6,7 +6,7 @@ using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
 
-namespace Loom.Bench.Members;
+namespace Loom.Bench.Wan;
 
 /// <summary>
 /// 200 puts a second at one member, or at several in turn, whatever becomes of the ones before. None is sent twice. As
