@@ -11,10 +11,10 @@ namespace Loom.Bench.Fleet;
 /// </summary>
 internal static class ClientBurst
 {
-    private const int Rounds = 9;
+    private const int Rounds = 5;
 
     /// <summary>These rounds wait for the just-in-time compiler. Their times do not count, but their threads do.</summary>
-    private const int Warm = 3;
+    private const int Warm = 2;
 
     public static async Task<string[]> MeasureAsync(string root, CancellationToken token)
     {
