@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
 
@@ -24,43 +23,59 @@ internal static class ConfigurationCodec
 
     public static byte[] Encode(Configuration configuration)
     {
-        using MemoryStream bytes = new(256);
-        using BinaryWriter writer = new(bytes);
-        writer.Write(Version);
-        writer.Write(checked((byte)configuration.FeatureLevel));
-        writer.Write((byte)configuration.Goal);
-        writer.Write(checked((ushort)configuration.Members.Count));
+        WireWriter writer = new(256);
+        writer.Byte(Version);
+        writer.Byte(checked((byte)configuration.FeatureLevel));
+        writer.Byte((byte)configuration.Goal);
+        writer.UInt16(configuration.Members.Count);
         MemberId previous = MemberId.None;
         foreach (Member member in configuration.Members)
         {
             RequireAscending(ref previous, member.Id);
-            writer.Write(member.Id.Value);
-            writer.Write(member.Incarnation);
+            writer.UInt64(member.Id.Value);
+            writer.UInt64(member.Incarnation);
             WriteString(writer, member.Name);
             WriteString(writer, member.Datacenter);
-            writer.Write((byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
+            writer.Byte((byte)((int)member.Role | (member.IsStandIn ? StandInBit : 0)));
             WriteStrings(writer, member.PeerUrls);
             WriteStrings(writer, member.ClientUrls);
         }
 
-        writer.Write(checked((ushort)configuration.OutgoingVoters.Count));
+        writer.UInt16(configuration.OutgoingVoters.Count);
         previous = MemberId.None;
         foreach (MemberId id in configuration.OutgoingVoters)
         {
             RequireAscending(ref previous, id);
-            writer.Write(id.Value);
+            writer.UInt64(id.Value);
         }
 
-        writer.Write(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
+        writer.UInt64(checked((ulong)configuration.ReadLeaseDuration.TotalMilliseconds));
         WriteSettings(writer, configuration.Settings);
-        return bytes.ToArray();
+        return writer.Written.ToArray();
     }
 
     /// <exception cref="InvalidDataException">The bytes are not a configuration of a version this build
     /// knows.</exception>
     public static Configuration Decode(ReadOnlySpan<byte> bytes)
     {
-        Reader reader = new(bytes);
+        try
+        {
+            return Read(new WireReader(bytes));
+        }
+        catch (WireException exception)
+        {
+            throw new InvalidDataException($"a configuration is damaged: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>
+    /// Whether two configurations say the same. The records compare their lists by reference, and so cannot tell.
+    /// </summary>
+    public static bool AreEqual(Configuration one, Configuration other) =>
+        Encode(one).AsSpan().SequenceEqual(Encode(other));
+
+    private static Configuration Read(WireReader reader)
+    {
         byte version = reader.Byte();
         if (version != Version)
         {
@@ -84,7 +99,11 @@ internal static class ConfigurationCodec
         {
             MemberId id = new(reader.UInt64());
             RequireAscending(ref previous, id);
-            (ulong incarnation, string name, string datacenter) = (reader.UInt64(), reader.String(), reader.String());
+            (ulong incarnation, string name, string datacenter) = (
+                reader.UInt64(),
+                ReadString(ref reader),
+                ReadString(ref reader)
+            );
             int role = reader.Byte();
             members[i] = new Member(
                 id,
@@ -92,8 +111,8 @@ internal static class ConfigurationCodec
                 name,
                 datacenter,
                 (MemberRole)(role & ~StandInBit),
-                reader.Strings(),
-                reader.Strings()
+                ReadStrings(ref reader),
+                ReadStrings(ref reader)
             )
             {
                 IsStandIn = (role & StandInBit) != 0,
@@ -115,7 +134,7 @@ internal static class ConfigurationCodec
         }
 
         ImmutableSortedDictionary<string, string> settings = ReadSettings(ref reader);
-        reader.RequireEnd();
+        reader.End();
         return new Configuration(goal, members, outgoing)
         {
             FeatureLevel = level,
@@ -124,15 +143,9 @@ internal static class ConfigurationCodec
         };
     }
 
-    /// <summary>
-    /// Whether two configurations say the same. The records compare their lists by reference, and so cannot tell.
-    /// </summary>
-    public static bool AreEqual(Configuration one, Configuration other) =>
-        Encode(one).AsSpan().SequenceEqual(Encode(other));
-
-    private static void WriteSettings(BinaryWriter writer, ImmutableSortedDictionary<string, string> settings)
+    private static void WriteSettings(WireWriter writer, ImmutableSortedDictionary<string, string> settings)
     {
-        writer.Write(checked((byte)settings.Count));
+        writer.Byte(checked((byte)settings.Count));
         foreach ((string name, string value) in settings)
         {
             WriteString(writer, name);
@@ -140,7 +153,7 @@ internal static class ConfigurationCodec
         }
     }
 
-    private static ImmutableSortedDictionary<string, string> ReadSettings(ref Reader reader)
+    private static ImmutableSortedDictionary<string, string> ReadSettings(ref WireReader reader)
     {
         int count = reader.Byte();
         if (count > ClusterSettings.MaxCount)
@@ -152,13 +165,13 @@ internal static class ConfigurationCodec
         string? previous = null;
         for (int i = 0; i < count; i++)
         {
-            string name = reader.String();
+            string name = ReadString(ref reader);
             if (string.CompareOrdinal(name, previous) <= 0)
             {
                 throw new InvalidDataException("settings of a configuration must be sorted by name, without repeats");
             }
 
-            settings = settings.Add(name, reader.String());
+            settings = settings.Add(name, ReadString(ref reader));
             previous = name;
         }
 
@@ -177,63 +190,27 @@ internal static class ConfigurationCodec
         previous = id;
     }
 
-    private static void WriteString(BinaryWriter writer, string value)
-    {
-        byte[] text = Encoding.UTF8.GetBytes(value);
-        writer.Write(checked((ushort)text.Length));
-        writer.Write(text);
-    }
+    private static void WriteString(WireWriter writer, string value) => writer.ShortBlob(Encoding.UTF8.GetBytes(value));
 
-    private static void WriteStrings(BinaryWriter writer, IReadOnlyList<string> values)
+    private static void WriteStrings(WireWriter writer, IReadOnlyList<string> values)
     {
-        writer.Write(checked((byte)values.Count));
+        writer.Byte(checked((byte)values.Count));
         foreach (string value in values)
         {
             WriteString(writer, value);
         }
     }
 
-    private ref struct Reader(ReadOnlySpan<byte> bytes)
+    private static string ReadString(ref WireReader reader) => Encoding.UTF8.GetString(reader.ShortBlob());
+
+    private static string[] ReadStrings(ref WireReader reader)
     {
-        private ReadOnlySpan<byte> rest = bytes;
-
-        public byte Byte() => Take(1)[0];
-
-        public int UInt16() => BinaryPrimitives.ReadUInt16LittleEndian(Take(2));
-
-        public ulong UInt64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8));
-
-        public string String() => Encoding.UTF8.GetString(Take(UInt16()));
-
-        public string[] Strings()
+        string[] values = new string[reader.Byte()];
+        for (int i = 0; i < values.Length; i++)
         {
-            string[] values = new string[Byte()];
-            for (int i = 0; i < values.Length; i++)
-            {
-                values[i] = String();
-            }
-
-            return values;
+            values[i] = ReadString(ref reader);
         }
 
-        public readonly void RequireEnd()
-        {
-            if (!rest.IsEmpty)
-            {
-                throw new InvalidDataException($"{rest.Length} bytes too many in a configuration");
-            }
-        }
-
-        private ReadOnlySpan<byte> Take(int count)
-        {
-            if (rest.Length < count)
-            {
-                throw new InvalidDataException("a configuration ends too early");
-            }
-
-            ReadOnlySpan<byte> taken = rest[..count];
-            rest = rest[count..];
-            return taken;
-        }
+        return values;
     }
 }

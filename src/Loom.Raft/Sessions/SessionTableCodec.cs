@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace Loom.Raft.Sessions;
 
 /// <summary>
@@ -21,16 +19,15 @@ internal static class SessionTableCodec
 
     public static byte[] Encode(Session? oldest, int sessions, int outcomes)
     {
-        byte[] bytes = new byte[HeaderBytes + (sessions * SessionBytes) + (outcomes * OutcomeBytes)];
-        bytes[0] = Version;
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(1), sessions);
-        Span<byte> rest = bytes.AsSpan(HeaderBytes);
+        WireWriter writer = new(HeaderBytes + (sessions * SessionBytes) + (outcomes * OutcomeBytes));
+        writer.Byte(Version);
+        writer.Int32(sessions);
         for (Session? session = oldest; session is not null; session = session.Newer)
         {
-            Encode(session, ref rest);
+            Encode(session, writer);
         }
 
-        return bytes;
+        return writer.Written.ToArray();
     }
 
     /// <summary>Sessions in the order of last use.</summary>
@@ -45,27 +42,33 @@ internal static class SessionTableCodec
             );
         }
 
-        int count = BinaryPrimitives.ReadInt32LittleEndian(bytes[1..]);
-        ReadOnlySpan<byte> rest = bytes[HeaderBytes..];
-        List<Session> sessions = new();
-        for (int i = 0; i < count; i++)
+        try
         {
-            sessions.Add(DecodeSession(ref rest));
-        }
+            WireReader reader = new(bytes[1..]);
+            List<Session> sessions = [];
+            for (int left = reader.Count(SessionBytes); left > 0; left--)
+            {
+                sessions.Add(DecodeSession(ref reader));
+            }
 
-        return rest.IsEmpty ? sessions : throw new FormatException($"{rest.Length} bytes too many in a session table");
+            reader.End();
+            return sessions;
+        }
+        catch (WireException exception)
+        {
+            throw new FormatException($"a session table is damaged: {exception.Message}", exception);
+        }
     }
 
-    private static void Encode(Session session, ref Span<byte> rest)
+    private static void Encode(Session session, WireWriter writer)
     {
-        BinaryPrimitives.WriteInt64LittleEndian(rest, session.Id);
-        BinaryPrimitives.WriteUInt64LittleEndian(rest[8..], session.Owner.Member.Value);
-        BinaryPrimitives.WriteUInt64LittleEndian(rest[16..], session.Owner.Incarnation);
-        BinaryPrimitives.WriteUInt64LittleEndian(rest[24..], session.Owner.Nonce);
-        BinaryPrimitives.WriteInt64LittleEndian(rest[32..], session.Window.Floor);
-        BinaryPrimitives.WriteInt64LittleEndian(rest[40..], session.LastUsed);
-        BinaryPrimitives.WriteInt32LittleEndian(rest[48..], session.Window.Count);
-        rest = rest[SessionBytes..];
+        writer.Int64(session.Id);
+        writer.UInt64(session.Owner.Member.Value);
+        writer.UInt64(session.Owner.Incarnation);
+        writer.UInt64(session.Owner.Nonce);
+        writer.Int64(session.Window.Floor);
+        writer.Int64(session.LastUsed);
+        writer.Int32(session.Window.Count);
         for (long sequence = session.Window.Floor; sequence < session.Window.End; sequence++)
         {
             switch (session.Window.Find(sequence, out Outcome outcome))
@@ -75,12 +78,11 @@ internal static class SessionTableCodec
                         $"sequence {sequence} of session {session.Id} is decided but not applied: no state to keep"
                     );
                 case OutcomeWindow.State.Done:
-                    BinaryPrimitives.WriteInt32LittleEndian(rest, (int)(sequence - session.Window.Floor));
-                    BinaryPrimitives.WriteInt32LittleEndian(rest[4..], outcome.Code);
-                    BinaryPrimitives.WriteInt32LittleEndian(rest[8..], outcome.Branch);
-                    BinaryPrimitives.WriteInt64LittleEndian(rest[12..], outcome.Revision);
-                    BinaryPrimitives.WriteInt64LittleEndian(rest[20..], outcome.Extra);
-                    rest = rest[OutcomeBytes..];
+                    writer.Int32((int)(sequence - session.Window.Floor));
+                    writer.Int32(outcome.Code);
+                    writer.Int32(outcome.Branch);
+                    writer.Int64(outcome.Revision);
+                    writer.Int64(outcome.Extra);
                     break;
                 default:
                     break;
@@ -88,50 +90,23 @@ internal static class SessionTableCodec
         }
     }
 
-    private static Session DecodeSession(ref ReadOnlySpan<byte> rest)
+    private static Session DecodeSession(ref WireReader reader)
     {
-        ReadOnlySpan<byte> head = Take(ref rest, SessionBytes);
-        SessionOwner owner = new(
-            new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(head[8..])),
-            BinaryPrimitives.ReadUInt64LittleEndian(head[16..]),
-            BinaryPrimitives.ReadUInt64LittleEndian(head[24..])
-        );
-        Session session = new(BinaryPrimitives.ReadInt64LittleEndian(head), owner)
+        Session session = new(reader.Int64(), new SessionOwner(new(reader.UInt64()), reader.UInt64(), reader.UInt64()));
+        session.Window.RaiseFloor(reader.Int64());
+        session.LastUsed = reader.Int64();
+        for (int left = reader.Count(OutcomeBytes); left > 0; left--)
         {
-            LastUsed = BinaryPrimitives.ReadInt64LittleEndian(head[40..]),
-        };
-        session.Window.RaiseFloor(BinaryPrimitives.ReadInt64LittleEndian(head[32..]));
-        int outcomes = BinaryPrimitives.ReadInt32LittleEndian(head[48..]);
-        for (int i = 0; i < outcomes; i++)
-        {
-            ReadOnlySpan<byte> o = Take(ref rest, OutcomeBytes);
-            int above = BinaryPrimitives.ReadInt32LittleEndian(o);
+            int above = reader.Int32();
             if (above is < 0 or >= OutcomeWindow.Size)
             {
                 throw new FormatException($"an outcome of session {session.Id} lies outside of its window");
             }
 
-            Outcome outcome = new(
-                BinaryPrimitives.ReadInt32LittleEndian(o[4..]),
-                BinaryPrimitives.ReadInt32LittleEndian(o[8..]),
-                BinaryPrimitives.ReadInt64LittleEndian(o[12..]),
-                BinaryPrimitives.ReadInt64LittleEndian(o[20..])
-            );
+            Outcome outcome = new(reader.Int32(), reader.Int32(), reader.Int64(), reader.Int64());
             session.Window.Set(session.Window.Floor + above, OutcomeWindow.State.Done, outcome);
         }
 
         return session;
-    }
-
-    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> rest, int count)
-    {
-        if (rest.Length < count)
-        {
-            throw new FormatException("a session table ends too early");
-        }
-
-        ReadOnlySpan<byte> taken = rest[..count];
-        rest = rest[count..];
-        return taken;
     }
 }

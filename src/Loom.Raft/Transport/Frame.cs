@@ -60,9 +60,6 @@ internal enum FrameKind : byte
     ReadResponse = 20,
 }
 
-/// <summary>A peer sent bytes that no correct peer sends: the connection is closed, nothing else happens.</summary>
-internal sealed class WireException(string message) : IOException(message);
-
 /// <summary>
 /// The unit of all channels. Everything is little-endian:
 /// <code>

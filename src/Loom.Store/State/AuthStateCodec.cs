@@ -1,7 +1,6 @@
-using System.Buffers.Binary;
 using System.Text;
+using System.Text.Unicode;
 using Loom.Raft;
-using Loom.Raft.Transport;
 using Loom.Store.Model;
 
 namespace Loom.Store.State;
@@ -26,8 +25,6 @@ internal static class AuthStateCodec
     private const byte Enabled = 1;
     private const byte HasPassword = 1;
     private const int HeaderBytes = 26;
-
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     public static int Size(AuthState state)
     {
@@ -109,10 +106,20 @@ internal static class AuthStateCodec
             throw StateErrors.Unknown($"The table of users and roles has flags {bytes[1]}");
         }
 
-        long revision = BinaryPrimitives.ReadInt64LittleEndian(bytes[2..]);
-        long enabledRevision = BinaryPrimitives.ReadInt64LittleEndian(bytes[10..]);
-        uint users = BinaryPrimitives.ReadUInt32LittleEndian(bytes[18..]);
-        uint roles = BinaryPrimitives.ReadUInt32LittleEndian(bytes[22..]);
+        try
+        {
+            return Read(new WireReader(bytes[2..]), bytes[1] == Enabled);
+        }
+        catch (WireException exception)
+        {
+            throw Damaged(exception.Message);
+        }
+    }
+
+    private static AuthState Read(WireReader reader, bool isEnabled)
+    {
+        (long revision, long enabledRevision) = (reader.Int64(), reader.Int64());
+        (uint users, uint roles) = (reader.UInt32(), reader.UInt32());
         if (
             revision < 1
             || enabledRevision < 0
@@ -124,7 +131,6 @@ internal static class AuthStateCodec
             throw Damaged($"revision {revision}, enabled at {enabledRevision}, {users} users, {roles} roles");
         }
 
-        Reader reader = new(bytes[HeaderBytes..]);
         AuthUser[] foundUsers = new AuthUser[users];
         for (int i = 0; i < foundUsers.Length; i++)
         {
@@ -139,21 +145,20 @@ internal static class AuthStateCodec
             RequireOrder(i > 0 ? foundRoles[i - 1].Name : null, foundRoles[i].Name);
         }
 
-        return reader.IsAtEnd
-            ? AuthState.Load(bytes[1] == Enabled, revision, enabledRevision, foundUsers, foundRoles)
-            : throw Damaged("bytes follow it");
+        reader.End();
+        return AuthState.Load(isEnabled, revision, enabledRevision, foundUsers, foundRoles);
     }
 
-    private static AuthUser ReadUser(ref Reader reader, long revision)
+    private static AuthUser ReadUser(ref WireReader reader, long revision)
     {
-        string name = reader.Name();
+        string name = ReadName(ref reader);
         byte flags = reader.Byte();
-        long credentials = reader.Long();
-        byte[] hash = reader.Bytes(reader.Byte(), AuthLimits.MaxHashBytes);
-        string[] roles = new string[reader.Count(AuthLimits.MaxRolesOfUser)];
+        long credentials = reader.Int64();
+        byte[] hash = reader.Take(AtMost(AuthLimits.MaxHashBytes, reader.Byte())).ToArray();
+        string[] roles = new string[AtMost(AuthLimits.MaxRolesOfUser, reader.UInt16())];
         for (int i = 0; i < roles.Length; i++)
         {
-            roles[i] = reader.Name();
+            roles[i] = ReadName(ref reader);
             RequireOrder(i > 0 ? roles[i - 1] : null, roles[i]);
         }
 
@@ -162,15 +167,15 @@ internal static class AuthStateCodec
             : throw Damaged($"a user with flags {flags} and a password of revision {credentials}");
     }
 
-    private static AuthRole ReadRole(ref Reader reader)
+    private static AuthRole ReadRole(ref WireReader reader)
     {
-        string name = reader.Name();
-        Permission[] permissions = new Permission[reader.Count(AuthLimits.MaxPermissions)];
+        string name = ReadName(ref reader);
+        Permission[] permissions = new Permission[AtMost(AuthLimits.MaxPermissions, reader.UInt16())];
         for (int i = 0; i < permissions.Length; i++)
         {
             byte kind = reader.Byte();
-            byte[] start = reader.Bytes(reader.Count(OperationLimits.MaxKeyBytes), OperationLimits.MaxKeyBytes);
-            byte[] end = reader.Bytes(reader.Count(OperationLimits.MaxKeyBytes), OperationLimits.MaxKeyBytes);
+            byte[] start = ReadKey(ref reader);
+            byte[] end = ReadKey(ref reader);
             permissions[i] = new Permission((PermissionKind)kind, new KeyRange(start, end));
             if (
                 kind > (byte)PermissionKind.ReadWrite
@@ -205,48 +210,17 @@ internal static class AuthStateCodec
 
     private static RaftException Damaged(string what) => StateErrors.Damaged(Part, what);
 
-    private ref struct Reader(ReadOnlySpan<byte> rest)
+    private static int AtMost(int limit, int count) =>
+        count <= limit ? count : throw Damaged($"{count} where at most {limit} may be");
+
+    private static byte[] ReadKey(ref WireReader reader) =>
+        reader.Take(AtMost(OperationLimits.MaxKeyBytes, reader.UInt16())).ToArray();
+
+    private static string ReadName(ref WireReader reader)
     {
-        private ReadOnlySpan<byte> rest = rest;
-
-        public readonly bool IsAtEnd => rest.IsEmpty;
-
-        public byte Byte() => Take(1)[0];
-
-        public long Long() => BinaryPrimitives.ReadInt64LittleEndian(Take(8));
-
-        public int Count(int limit)
-        {
-            int count = BinaryPrimitives.ReadUInt16LittleEndian(Take(2));
-            return count <= limit ? count : throw Damaged($"{count} where at most {limit} may be");
-        }
-
-        public byte[] Bytes(int length, int limit) =>
-            length <= limit ? Take(length).ToArray() : throw Damaged($"{length} bytes where at most {limit} may be");
-
-        public string Name()
-        {
-            ReadOnlySpan<byte> name = Take(Count(AuthLimits.MaxNameBytes));
-            try
-            {
-                return name.IsEmpty ? throw Damaged("an empty name") : Utf8.GetString(name);
-            }
-            catch (DecoderFallbackException)
-            {
-                throw Damaged("a name that is not text");
-            }
-        }
-
-        private ReadOnlySpan<byte> Take(int length)
-        {
-            if (length > rest.Length)
-            {
-                throw Damaged("it ends early");
-            }
-
-            ReadOnlySpan<byte> taken = rest[..length];
-            rest = rest[length..];
-            return taken;
-        }
+        ReadOnlySpan<byte> name = reader.Take(AtMost(AuthLimits.MaxNameBytes, reader.UInt16()));
+        return name.IsEmpty || !Utf8.IsValid(name)
+            ? throw Damaged("a name that is empty or no text")
+            : Encoding.UTF8.GetString(name);
     }
 }

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Loom.Raft.Transport;
+namespace Loom.Raft;
 
 /// <summary>
 /// A growing buffer of little-endian fields. Kept and reused by its owner, whose message limit is its limit.
@@ -46,6 +46,8 @@ internal sealed class WireWriter(int capacity = 4096)
     public void Bool(bool value) => Byte(value ? (byte)1 : (byte)0);
 
     public void UInt16(int value) => BinaryPrimitives.WriteUInt16LittleEndian(Reserve(2), checked((ushort)value));
+
+    public void Int32(int value) => BinaryPrimitives.WriteInt32LittleEndian(Reserve(4), value);
 
     public void UInt32(uint value) => BinaryPrimitives.WriteUInt32LittleEndian(Reserve(4), value);
 
@@ -113,6 +115,10 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
             byte other => throw new WireException($"{other} is neither true nor false"),
         };
 
+    public int UInt16() => BinaryPrimitives.ReadUInt16LittleEndian(Take(2));
+
+    public int Int32() => BinaryPrimitives.ReadInt32LittleEndian(Take(4));
+
     public uint UInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(4));
 
     public long Int64() => BinaryPrimitives.ReadInt64LittleEndian(Take(8));
@@ -128,6 +134,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         }
         return Take((int)length);
     }
+
+    public ReadOnlySpan<byte> ShortBlob() => Take(UInt16());
 
     public string Text(int maxBytes = 4096)
     {
@@ -172,3 +180,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         }
     }
 }
+
+/// <summary>
+/// Bytes that no correct writer makes. If a peer sent them, its connection is closed, and nothing else happens.
+/// A codec of stored bytes turns this into its own error.
+/// </summary>
+internal sealed class WireException(string message) : IOException(message);
