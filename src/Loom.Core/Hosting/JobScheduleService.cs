@@ -1,4 +1,5 @@
 using Loom.Store.Jobs;
+using Loom.Store.Locks;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store.Hosting;
@@ -6,36 +7,37 @@ namespace Loom.Store.Hosting;
 /// <summary>Stores one schedule when the cluster can take it. The host's start does not wait: servers start in any order.</summary>
 internal sealed class JobScheduleService(LoomJobs jobs, JobSchedule schedule, ILogger log) : JobService(jobs)
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
+    /// <summary>A passing fault is logged only from this try on, which comes after about 13 seconds.</summary>
+    private const int FirstLoggedTry = 8;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await Opened.WaitAsync(stoppingToken).ConfigureAwait(false);
-        for (TimeSpan pause = IdempotentRetry.Pause; ; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        try
         {
-            try
+            if (
+                !await Retries
+                    .RunAsync(() => Jobs.DeclareAsync(schedule, stoppingToken), PauseAfter, stoppingToken)
+                    .ConfigureAwait(false)
+            )
             {
-                if (!await Jobs.DeclareAsync(schedule, stoppingToken).ConfigureAwait(false))
-                {
-                    log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
-                }
-
-                return;
-            }
-            catch (LoomException exception)
-            {
-                if (pause == LongestPause || !exception.MayRetryIfIdempotent)
-                {
-                    log.ScheduleRefused(schedule.Name, Jobs.Name, exception.Message);
-                }
-
-                NoteBegun();
-                await Task.Delay(pause, stoppingToken).ConfigureAwait(false);
-            }
-            catch (ObjectDisposedException)
-            {
-                return;
+                log.ScheduleNotPutBack(schedule.Name, Jobs.Name);
             }
         }
+        catch (ObjectDisposedException)
+        {
+            // The host stops, and has closed its store.
+        }
+    }
+
+    private TimeSpan? PauseAfter(LoomException error, int tries)
+    {
+        if (tries >= FirstLoggedTry || !error.MayRetryIfIdempotent)
+        {
+            log.ScheduleRefused(schedule.Name, Jobs.Name, error.Message);
+        }
+
+        NoteBegun();
+        return Retries.Doubled(IdempotentRetry.Pause, tries);
     }
 }

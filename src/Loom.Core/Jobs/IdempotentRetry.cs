@@ -20,24 +20,20 @@ internal static class IdempotentRetry
     )
     {
         bool inDoubt = false;
-        while (true)
+        try
         {
-            try
-            {
-                return (await write().ConfigureAwait(false), inDoubt);
-            }
-            catch (LoomException exception) when (exception.MayRetryIfIdempotent && lease.Lives)
-            {
-                inDoubt |= exception.Outcome == WriteOutcome.Unknown;
-                await Task.Delay(Pause, token).ConfigureAwait(false);
-            }
-            catch (Exception exception)
-                when (inDoubt
-                    && exception is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied }
-                )
-            {
-                throw Unknown(exception);
-            }
+            return (await Retries.RunAsync(write, PauseAfter, token).ConfigureAwait(false), inDoubt);
+        }
+        catch (Exception exception)
+            when (inDoubt && exception is ObjectDisposedException or LoomException { Outcome: WriteOutcome.NotApplied })
+        {
+            throw Unknown(exception);
+        }
+
+        TimeSpan? PauseAfter(LoomException error, int tries)
+        {
+            inDoubt |= error.Outcome == WriteOutcome.Unknown;
+            return error.MayRetryIfIdempotent && lease.Lives ? Pause : null;
         }
     }
 
