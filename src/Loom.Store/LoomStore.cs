@@ -37,7 +37,7 @@ public sealed partial class LoomStore : ILoomReplica, IStoreView
 
     private LoomStore(CallerAccess access) => this.access = access;
 
-#if !LOOM_MUTATIONS // the simulator compiles neither Records/ nor the factory, and puts its stores together itself
+#if !LOOM_MUTATIONS // the simulator compiles neither Storage/ nor the factory, and puts its stores together itself
     /// <summary>
     /// Opens this member's replica and replays what its log says to be committed. A cluster of one is ready for
     /// everything when this returns; a member of a larger cluster waits for its peers call by call, so members may be

@@ -82,11 +82,7 @@ internal sealed class JobReads(TransactionRunner run, JobKeys keys)
                 StoredJob step in JobsAsync(null, one => one.StepsOf(id), revision.Number, token).ConfigureAwait(false)
             )
             {
-                // An older version let a caller choose an id that looks like that of a step.
-                if (step.Record.IsStep)
-                {
-                    steps.Add(step);
-                }
+                steps.Add(step);
             }
         }
 

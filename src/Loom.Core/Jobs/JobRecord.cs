@@ -46,7 +46,7 @@ internal sealed record JobRecord
 
     public string? Error { get; init; }
 
-    /// <summary>Null: no attempt has failed. A worker of an older version drops these when it writes the record.</summary>
+    /// <summary>Null: no attempt has failed.</summary>
     public IReadOnlyList<JobFailure>? Failures { get; init; }
 
     /// <summary>The claim that completed the job. By it a worker that got no response recognises its own write.</summary>

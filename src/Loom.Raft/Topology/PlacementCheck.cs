@@ -25,17 +25,17 @@ internal sealed record PlacementCheck(string Question, bool IsYes, string Becaus
         PlacementProof proof = PlacementProof.Of(configuration, missing);
         return
         [
-            Respond("Can any one datacenter be lost?", proof.AnyDatacenters >= 1, new Loss(proof.FatalDatacenters, [])),
+            Check("Can any one datacenter be lost?", proof.AnyDatacenters >= 1, new Loss(proof.FatalDatacenters, [])),
             proof.AnyDatacenters >= 1
-                ? Respond(
+                ? Check(
                     "And one more member after that?",
                     proof.AnyDatacenters > 1 || proof.FurtherMembers >= 1,
                     proof.FatalAfter!
                 )
-                : Respond("Can any one member be lost?", proof.AnyMembers >= 1, new Loss([], proof.FatalMembers)),
+                : Check("Can any one member be lost?", proof.AnyMembers >= 1, new Loss([], proof.FatalMembers)),
         ];
 
-        PlacementCheck Respond(string question, bool isYes, Loss fatal) =>
+        PlacementCheck Check(string question, bool isYes, Loss fatal) =>
             new(question, isYes, isYes ? "" : CounterExample.Of(configuration, missing, fatal));
     }
 }

@@ -91,8 +91,9 @@ internal sealed partial class EachKindTests
     {
         (string File, string Body)[] switches =
         [
-            .. from file in Directory.EnumerateFiles(
-                Path.Combine(TestRun.Repository, "src", "Loom.Store"),
+            .. from project in (string[])["Loom.Core", "Loom.Store"]
+            from file in Directory.EnumerateFiles(
+                Path.Combine(TestRun.Repository, "src", project),
                 "*.cs",
                 SearchOption.AllDirectories
             )

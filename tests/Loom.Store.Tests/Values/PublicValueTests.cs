@@ -82,16 +82,11 @@ internal sealed class PublicValueTests
     private static IEnumerable<Type> Enums => Types.Where(t => t.IsEnum);
 
     [TestCaseSource(nameof(Enums))]
-    public void Is_a_name_in_JSON_and_a_number_is_read_as_well(Type type)
+    public void Is_a_name_in_JSON(Type type)
     {
         foreach (object value in Enum.GetValues(type))
         {
             Assert.That(JsonSerializer.Serialize(value, type), Is.EqualTo($"\"{value}\""));
-            Assert.That(
-                JsonSerializer.Deserialize(((Enum)value).ToString("d"), type),
-                Is.EqualTo(value),
-                "as earlier versions wrote it"
-            );
         }
     }
 
