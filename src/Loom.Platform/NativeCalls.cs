@@ -8,7 +8,7 @@ namespace Loom.Platform;
 /// <summary>
 /// Every native function that Loom calls, and all else that only Linux has. No other file imports one
 /// (<c>NativeCallsTests</c>). A caller asks <see cref="IsLinux"/> first, and has a portable way beside it. A caller
-/// that forgets this gets an exception, so a test on Linux finds it (docs/decisions/0040-windows-and-macos.md).
+/// that forgets this gets an exception, so a test on Linux finds it (docs/decisions/0027-layers-and-libraries.md).
 /// </summary>
 internal static unsafe partial class NativeCalls
 {

@@ -6,7 +6,7 @@ using Loom.Store.Rules;
 
 namespace Loom.Bench.Micro;
 
-/// <summary>What the budget of work adds to each write before it is proposed (decision 0023). 100,000 keys.</summary>
+/// <summary>What the budget of work adds to each write before it is proposed (decision 0022). 100,000 keys.</summary>
 public class RequestWorkBenchmarks
 {
     private const int Count = 100_000;

@@ -11,7 +11,7 @@ namespace Loom.AspNetCore.Etcd;
 /// <summary>
 /// Gives a token for a password, to etcd's API and to the dashboard. A login needs a quorum. Loom's own tools may fall back
 /// on a local login: this member checks the password against its own state, and only this process knows the token
-/// (decision 0059).
+/// (decision 0016).
 /// </summary>
 internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedTokens? signed = null)
 {

@@ -11,7 +11,7 @@ using Wire = Loom.AspNetCore.Etcd.Protos;
 namespace Loom.AspNetCore.Etcd;
 
 /// <summary>
-/// Serves the usual Range, Put and Txn without routing and gRPC's generic layers (decision 0078). Usual means: a leader
+/// Serves the usual Range, Put and Txn without routing and gRPC's generic layers (decision 0018). Usual means: a leader
 /// is known, and the request is one small message that has arrived whole. Every other request passes untouched.
 /// </summary>
 /// <remarks>

@@ -16,7 +16,7 @@ internal enum ClusterCondition
 }
 
 /// <summary>
-/// The first thing that the dashboard and <c>loom status</c> say (decision 0058). What is wrong comes before what can be lost.
+/// The first thing that the dashboard and <c>loom status</c> say (decision 0043). What is wrong comes before what can be lost.
 /// A viewer without a quorum speaks only of itself: it cannot tell a dead cluster from its own broken network.
 /// </summary>
 /// <param name="Condition">It decides the colour and the exit code.</param>

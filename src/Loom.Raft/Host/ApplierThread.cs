@@ -8,7 +8,7 @@ namespace Loom.Raft.Host;
 /// <summary>
 /// Applies what the replica hands out, in order (N1): entries, and a state that replaces the present one (S3). Between
 /// two works it captures the state and lets <see cref="CheckpointTaker"/> look whether a checkpoint is due. What the
-/// machine throws means that this replica is broken (decision 0062).
+/// machine throws means that this replica is broken (decision 0030).
 /// </summary>
 internal sealed class ApplierThread
 {

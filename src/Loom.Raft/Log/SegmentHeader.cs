@@ -63,7 +63,7 @@ internal readonly record struct SegmentHeader(
     }
 
     /// <summary>
-    /// False when the block is not an intact header. Another format is refused by name (decision 0062), only once its
+    /// False when the block is not an intact header. Another format is refused by name (decision 0030), only once its
     /// checksum has proven that it is one.
     /// </summary>
     public static bool TryDecode(string path, ReadOnlySpan<byte> block, out SegmentHeader header, out uint checksum)

@@ -30,7 +30,7 @@ internal static class AppliedSection
 
     /// <summary>Fills the session table and returns the rest.</summary>
     /// <exception cref="RaftException">Corruption or CannotOpen: not such a section, or one of a newer version
-    /// (decision 0062).</exception>
+    /// (decision 0030).</exception>
     public static (UInt128 ApplyHash, long ClusterTime) Decode(ReadOnlySpan<byte> bytes, SessionTable sessions)
     {
         if (bytes.Length < HeaderBytes)

@@ -109,7 +109,7 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     public void Close() => machine.Close();
 
     /// <summary>
-    /// Applies one work. After an exception this replica is broken (decision 0062): report <see cref="ApplyFailed"/>.
+    /// Applies one work. After an exception this replica is broken (decision 0030): report <see cref="ApplyFailed"/>.
     /// </summary>
     public AppliedBatch ApplyBatch(ApplyWork work)
     {

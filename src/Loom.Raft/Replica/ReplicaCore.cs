@@ -12,7 +12,7 @@ namespace Loom.Raft.Replica;
 /// gives the log writer its batches (TakeBatch on this thread when <see cref="ReplicaEffects.LogWork"/>; write and
 /// flush elsewhere; <see cref="LogBatchCompleted"/> brings it back).
 /// Invariant (L9): applied ≤ handed over ≤ min(commit, durable here). Any exception in here means that the replica is
-/// broken: it stops (decision 0062).
+/// broken: it stops (decision 0030).
 /// </summary>
 internal sealed class ReplicaCore
 {
@@ -304,7 +304,7 @@ internal sealed class ReplicaCore
     }
 
     /// <summary>
-    /// The end (L1, L10, decision 0062): nothing more is sent, written, applied or acknowledged. Callers are told.
+    /// The end (L1, L10, decision 0030): nothing more is sent, written, applied or acknowledged. Callers are told.
     /// </summary>
     private void Fail(Exception error)
     {

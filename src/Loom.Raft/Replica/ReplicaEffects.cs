@@ -66,7 +66,7 @@ internal sealed class ReplicaEffects
     public bool Unfit { get; set; }
 
     /// <summary>
-    /// Not null from the step on in which this replica failed (L1, decision 0062, L10): it sends, writes and
+    /// Not null from the step on in which this replica failed (L1, decision 0030, L10): it sends, writes and
     /// acknowledges nothing more.
     /// </summary>
     public Exception? Failure { get; set; }

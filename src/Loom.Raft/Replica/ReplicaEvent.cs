@@ -94,7 +94,7 @@ internal sealed record CaptureRequested(Action<CapturedSnapshot?> Done) : Replic
 /// <summary>The applier has captured the state between two works; null: nothing is applied yet.</summary>
 internal sealed record StateCaptured(IStateSnapshot? State, Action<CapturedSnapshot?> Done) : ReplicaEvent;
 
-/// <summary>The applier threw: this replica is broken and stops (decision 0062).</summary>
+/// <summary>The applier threw: this replica is broken and stops (decision 0030).</summary>
 internal sealed record ApplyFailed(Exception Error) : ReplicaEvent;
 
 /// <summary>Something else that this replica cannot live without failed (a thread, a watchdog).</summary>

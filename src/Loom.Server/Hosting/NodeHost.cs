@@ -230,7 +230,7 @@ internal sealed class NodeHost
 
     /// <summary>
     /// Ready = this member has just served a linearizable read: it knows a leader with a quorum, and it has caught up.
-    /// systemd hears READY then, or with the first line that says what the member waits for (decision 0046).
+    /// systemd hears READY then, or with the first line that says what the member waits for (decision 0032).
     /// </summary>
     private async Task AnnounceWhenReadyAsync(ILoomReplica store, NodeServer server, CancellationToken stop)
     {

@@ -124,7 +124,7 @@ internal sealed class AppliedState
         catch (CommandFormatException exception) when (!exception.IsUnknownVersion)
         {
             // Every replica refuses the same bytes alike. An unknown version is another matter: a newer member may
-            // understand it, so this one must stop (decision 0062).
+            // understand it, so this one must stop (decision 0030).
             return Decision.Refuse(LoomErrorCode.InvalidRequest, Revision);
         }
 

@@ -11,7 +11,7 @@ namespace Loom.Store.Audit;
 internal sealed record AuditLoss(AuditPosition Through, GapReason Reason);
 
 /// <summary>
-/// Writes down what the applier has decided (decision 0048). It only looks: nothing here changes the state, and no
+/// Writes down what the applier has decided (decision 0047). It only looks: nothing here changes the state, and no
 /// failure of a write stops the applier. The applier's lock guards all but <see cref="Flush"/> and <see cref="Loss"/>.
 /// </summary>
 /// <remarks>

@@ -2,7 +2,7 @@ namespace Loom.Store.Commands;
 
 /// <summary>
 /// Changes nothing. It puts an act that is no command into the log, so that the audit feed of every member has it at the
-/// same place (decision 0060). The member that acts proposes it as its own, after it has authorized the caller.
+/// same place (decision 0047). The member that acts proposes it as its own, after it has authorized the caller.
 /// </summary>
 /// <param name="Operation">The name in the feed, such as "backup".</param>
 /// <param name="Actor">What kind of caller asked.</param>

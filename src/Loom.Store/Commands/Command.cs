@@ -72,7 +72,7 @@ internal sealed record AlarmCommand(bool Raises, Alarm Alarm) : Command;
 
 /// <summary>
 /// A payload that no version of Loom's encoder writes. <see cref="IsUnknownVersion"/> tells a newer writer from damage:
-/// the first must stop this member (another one may understand the entry, decision 0062), the second is refused by
+/// the first must stop this member (another one may understand the entry, decision 0030), the second is refused by
 /// every replica alike.
 /// </summary>
 internal sealed class CommandFormatException(string message, bool isUnknownVersion = false, Exception? inner = null)

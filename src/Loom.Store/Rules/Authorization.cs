@@ -45,7 +45,7 @@ internal static class Authorization
         user.IsRoot || IsPermitted(transaction, new Grants(user, auth, leases)) ? 0 : LoomErrorCode.PermissionDenied;
 
     /// <summary>
-    /// Whether a caller may renew a lease. Renewals are no caller's any more (decision 0025); entries of before, which
+    /// Whether a caller may renew a lease. Renewals are no caller's any more (decision 0016); entries of before, which
     /// name one, are checked as they were: each lease by itself.
     /// </summary>
     public static bool MayRenew(Command command, long lease, AuthState auth, ILeaseKeys leases) =>

@@ -6,7 +6,7 @@ namespace Loom.Store.Rules;
 /// <summary>
 /// Decides what a committed command changes: a pure function of (state, command) (T4). It stages into the view's batch
 /// and never touches the store;
-/// a refusal is a response that leaves the batch empty (decision 0062). Whether a response is wanted must not influence
+/// a refusal is a response that leaves the batch empty (decision 0030). Whether a response is wanted must not influence
 /// the batch or the outcome.
 /// </summary>
 internal static class StoreMachine

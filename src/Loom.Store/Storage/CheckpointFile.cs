@@ -77,7 +77,7 @@ internal sealed record CheckpointFile
     }
 
     /// <exception cref="CheckpointDamagedException">It is not such a file.</exception>
-    /// <exception cref="RaftException">CannotOpen: of a newer version (decision 0062).</exception>
+    /// <exception cref="RaftException">CannotOpen: of a newer version (decision 0030).</exception>
     public static CheckpointFile Decode(string path, ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < HeaderBytes || !bytes.StartsWith("LMCK"u8))

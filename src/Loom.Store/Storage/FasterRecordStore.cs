@@ -6,8 +6,8 @@ namespace Loom.Store.Storage;
 
 /// <summary>
 /// Records in FASTER's hybrid log: each is written once under its revision, never updated, and never deleted by FASTER.
-/// <see cref="RecordAddresses"/> finds them, and order lives in <see cref="KeyIndex"/>. The reasons are in decisions
-/// 0005 and 0077.
+/// <see cref="RecordAddresses"/> finds them, and order lives in <see cref="KeyIndex"/>. The reasons are in decision
+/// 0005.
 /// </summary>
 /// <remarks>
 /// The bytes of a record are in <see cref="RecordLogScan"/>. What survives the process is the newest checkpoint

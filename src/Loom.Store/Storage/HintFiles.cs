@@ -6,7 +6,7 @@ namespace Loom.Store.Storage;
 
 /// <summary>
 /// The files <c>hints.0, .1, …</c> beside the record files of the same numbers. A start reads one instead of its record
-/// file (decision 0077). They are only a cache: without a whole one, the start reads and verifies the records.
+/// file (decision 0005). They are only a cache: without a whole one, the start reads and verifies the records.
 /// </summary>
 /// <param name="directory">Of one generation of records.</param>
 /// <param name="segmentBytes">Of a record file.</param>

@@ -4,7 +4,7 @@ namespace Loom.Store.Storage;
 
 /// <summary>
 /// Gives all keys one hash. <see cref="RecordAddresses"/> finds the records, so FASTER's table needs neither memory nor
-/// time (decision 0077).
+/// time (decision 0005).
 /// </summary>
 internal sealed class OneHash : IFasterEqualityComparer<StoredKey>
 {

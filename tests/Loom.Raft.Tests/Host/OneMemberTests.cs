@@ -104,7 +104,7 @@ public sealed class OneMemberTests
         );
     }
 
-    /// <summary>Decision 0062: what the machine throws ends the replica and tells every caller; the process lives.</summary>
+    /// <summary>Decision 0030: what the machine throws ends the replica and tells every caller; the process lives.</summary>
     [Test]
     public async Task A_machine_that_throws_fails_the_replica_visibly()
     {

@@ -132,7 +132,7 @@ public sealed partial class WordsTests
     private static IEnumerable<string> Find(string file, string whole, int start, string text, bool mayNameRules) =>
         NeverRight()
             .Matches(text)
-            .Concat(file.StartsWith("docs/decisions/", StringComparison.Ordinal) ? [] : Replaced().Matches(text))
+            .Concat(Replaced().Matches(text))
             .Concat(mayNameRules ? [] : RuleCode().Matches(text))
             .Select(match => $"{file}:{whole.AsSpan(0, start + match.Index).Count('\n') + 1}: {match.Value}");
 
@@ -146,7 +146,7 @@ public sealed partial class WordsTests
     [GeneratedRegex(@"\b(somebody|whoever|nobody|anybody)\b", RegexOptions.IgnoreCase)]
     private static partial Regex NeverRight();
 
-    /// <summary>Words of our own that the field's terms have replaced. Decisions keep the words of their day.</summary>
+    /// <summary>Words of our own that the field's terms have replaced.</summary>
     [GeneratedRegex(@"\b((?<!-)patience|answerers?|dut(y|ies)|lanes?|judge[sd]?)\b", RegexOptions.IgnoreCase)]
     private static partial Regex Replaced();
 

@@ -192,7 +192,7 @@ internal sealed class MembershipChecker(Configuration initial)
                 {
                     throw new SimulationFailure(
                         "one-address-for-two",
-                        $"{names[url]} and {member.Name} are both at {url} from {at.Index} on (0029)"
+                        $"{names[url]} and {member.Name} are both at {url} from {at.Index} on (0028)"
                     );
                 }
             }

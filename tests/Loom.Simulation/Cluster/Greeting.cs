@@ -151,7 +151,7 @@ internal sealed class Greeting
             {
                 throw new SimulationFailure(
                     "address-unproven",
-                    $"n{member.Number} writes down that n{machine.Number} is at {moved.PeerUrls[0]}, where it never was (0029)"
+                    $"n{member.Number} writes down that n{machine.Number} is at {moved.PeerUrls[0]}, where it never was (0028)"
                 );
             }
         }

@@ -6,7 +6,7 @@ using Loom.Simulation.Engine;
 namespace Loom.Simulation.Cluster;
 
 /// <summary>
-/// Operators that start members under another address or with another version (0029, 0030): one, a whole datacenter,
+/// Operators that start members under another address or with another version (0028, 0030): one, a whole datacenter,
 /// all at once, or two that change places.
 /// </summary>
 internal sealed class Moves(SimCluster cluster, SimRandom random)

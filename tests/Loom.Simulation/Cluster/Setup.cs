@@ -3,7 +3,7 @@ using Loom.Raft.Transport;
 
 namespace Loom.Simulation.Cluster;
 
-/// <summary>How an operator starts a member (0029, 0030).</summary>
+/// <summary>How an operator starts a member (0028, 0030).</summary>
 /// <param name="ListensAt">Where it is reached.</param>
 /// <param name="Says">Where it says that it is reached: a typing mistake is possible.</param>
 /// <param name="Speaks">The version of Loom.</param>

@@ -6,7 +6,7 @@ using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
-/// <summary>A start reads hints in the place of old record files. No damage may go unseen for that (decision 0077).</summary>
+/// <summary>A start reads hints in the place of old record files. No damage may go unseen for that (decision 0005).</summary>
 internal sealed class HintTests
 {
     private const int Keys = 400;

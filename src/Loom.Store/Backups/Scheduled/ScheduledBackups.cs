@@ -8,7 +8,7 @@ namespace Loom.Store.Backups;
 
 /// <summary>
 /// Takes the scheduled backups of one member, one at a time. The storage is its only memory, and it agrees on nothing
-/// with the other members (decision 0049). No failure here reaches the member.
+/// with the other members (decision 0014). No failure here reaches the member.
 /// </summary>
 internal sealed class ScheduledBackups : IAsyncDisposable
 {
