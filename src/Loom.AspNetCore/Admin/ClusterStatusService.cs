@@ -123,7 +123,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             ApplyHash = Bytes(raft.ApplyHash),
             NoQuorum = raft.NoQuorum,
             Failure = raft.Failure ?? "",
-            FormationProblem = raft.ClusterId == 0 ? raft.Problem ?? "" : "",
+            Problem = raft.Problem ?? "",
             Placement = status.Placement,
             PlacementGoal = status.Configuration.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
             Version = NodeVersion.Text,
@@ -161,7 +161,7 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             Id = member.Id.Value,
             Name = member.Name,
             Datacenter = member.Datacenter,
-            Role = RoleName(member.Role),
+            Role = member.Role.ToString().ToLowerInvariant(),
             Connected = self || peer is { Connected: true },
             MatchIndex = peer?.Match ?? 0,
             RttMilliseconds =
@@ -175,17 +175,6 @@ internal sealed class ClusterStatusService(Callers callers, NodeAddresses addres
             ClientUrls = { addresses.Of(member, raft) },
         };
     }
-
-    private static string RoleName(MemberRole role) =>
-        role switch
-        {
-            MemberRole.Voter => "voter",
-            MemberRole.Standby => "standby",
-            MemberRole.Learner => "learner",
-            MemberRole.Joining => "joining",
-            MemberRole.Suspended => "suspended",
-            _ => "witness",
-        };
 
     private static ByteString Bytes(UInt128 hash)
     {

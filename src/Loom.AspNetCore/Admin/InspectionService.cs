@@ -18,18 +18,6 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
     /// <summary>Older events are left out, and the response says how many.</summary>
     private const int MaxEvents = 10_000;
 
-    public override async Task<GreetResponse> Greet(GreetRequest request, ServerCallContext context)
-    {
-        RaftNodeStatus raft = (await callers.RequireUserAsync(context)).Status.Raft;
-        return new GreetResponse
-        {
-            ClusterId = raft.ClusterId,
-            MemberId = raft.MemberId.Value,
-            HasData = raft.AppliedIndex > 0 && raft.Role != NodeRole.Learner,
-            Problem = raft.Problem ?? "",
-        };
-    }
-
     public override async Task<ExamineResponse> Examine(ExamineRequest request, ServerCallContext context)
     {
         ILoomReplica store = await callers.RequireRootAsync(context);

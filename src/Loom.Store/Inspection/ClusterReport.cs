@@ -36,7 +36,7 @@ internal sealed record ExaminedMember
 
     public string Datacenter { get; set; } = "";
 
-    /// <summary>What it is for: voter, standby, learner, joining, suspended or witness.</summary>
+    /// <summary>What it is for: voter, standby, learner, joining or suspended.</summary>
     public string Role { get; set; } = "";
 
     public IReadOnlyList<string> PeerUrls { get; set; } = [];

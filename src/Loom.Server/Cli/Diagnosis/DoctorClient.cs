@@ -3,6 +3,7 @@ using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
+using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -119,13 +120,15 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
     {
         try
         {
-            GreetResponse greeting = await visit.Client.ReadAsync(
-                (invoker, call) => new Examination.ExaminationClient(invoker).GreetAsync(new GreetRequest(), call)
+            ClusterStatusResponse greeting = await visit.Client.ReadAsync(
+                (invoker, call) => new ClusterService(invoker).StatusAsync(new(), call)
             );
             visit.MemberId = $"{greeting.MemberId:x}";
             visit.Facts = new EndpointReport(
                 visit.Facts.Address,
-                greeting.HasData ? EndpointState.Responds : EndpointState.HasNoData,
+                greeting is { AppliedIndex: > 0, Role: not "learner" }
+                    ? EndpointState.Responds
+                    : EndpointState.HasNoData,
                 greeting.ClusterId == 0 ? null : $"{greeting.ClusterId:x}",
                 greeting.Problem.Length > 0 ? greeting.Problem : null
             );

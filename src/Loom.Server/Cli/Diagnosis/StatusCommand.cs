@@ -184,7 +184,7 @@ internal static class StatusCommand
 
         session.Data.Line(
             survey.HasQuorum ? survey.Placement
-            : newest.FormationProblem.Length > 0 ? $"{newest.Name}: {newest.FormationProblem}."
+            : newest is { ClusterId: 0, Problem.Length: > 0 } ? $"{newest.Name}: {newest.Problem}."
             : newest.ClusterId == 0 ? "It forms once every voter of the list is started, and the others reach it."
             : "No member that responded has a quorum, so their writes and linearizable reads wait. Look on the machines of the others. Start those that have stopped, or repair their connections."
         );

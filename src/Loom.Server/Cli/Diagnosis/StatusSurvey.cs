@@ -118,7 +118,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
         ?? throw CommandException.OnlyObserver(
             observer.Members.FirstOrDefault(member => member.Id == observer.SourceId) is { } source
                 ? $"{source.Name} feeds it"
-            : observer.FormationProblem.Length > 0 ? observer.FormationProblem.TrimEnd('.')
+            : observer is { ClusterId: 0, Problem.Length: > 0 } ? observer.Problem.TrimEnd('.')
             : "no member feeds it"
         );
 
