@@ -48,7 +48,7 @@ class Contents(Case):
     def test_man_shows_each_command_and_each_setting(self):
         require("man")
         man = functools.partial(run, "man", "-M", self.folder / "usr/share/man", env=os.environ | {"LC_ALL": "C"})
-        commands = re.findall(r"^  ([a-z][\w-]*)", run(node(), "--help").split("Commands:")[1], re.M)
+        commands = re.findall(r"^([a-z][\w-]*)\t", run(node(), "__complete", ""), re.M)
         self.assertIn("put", commands)
         overview = man("loom")
         for command in commands:

@@ -51,7 +51,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     public LoomClient(string endpoints)
         : this(new LoomClientOptions { Endpoints = LoomClientOptions.Split(endpoints) }) { }
 
-    private LoomClient(CallerCalls calls) => this.calls = calls;
+    internal LoomClient(CallerCalls calls) => this.calls = calls;
 
     /// <inheritdoc/>
     public ILoomLeases Leases => field ??= new ClientLeases(calls);

@@ -32,6 +32,10 @@ internal static class MonotonicClock
     }
 
     /// <summary>On Windows the performance counter, which goes on while the machine sleeps.</summary>
+    /// <summary>The time since a reading of <see cref="Nanoseconds"/>.</summary>
+    public static TimeSpan Since(long reading) =>
+        TimeSpan.FromTicks((Nanoseconds - reading) / TimeSpan.NanosecondsPerTick);
+
     private static long OfStopwatch()
     {
         (long seconds, long rest) = Math.DivRem(Stopwatch.GetTimestamp(), Stopwatch.Frequency);

@@ -8,6 +8,7 @@ internal static class Program
 {
     public static async Task<int> Main(string[] args)
     {
+        args = LoomCommandLine.WithHelpLast(args);
         CommandContext context = CommandContext.FromProcess();
         if (args is [OrphanGuard.Verb, string mark])
         {

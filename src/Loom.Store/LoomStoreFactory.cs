@@ -42,15 +42,7 @@ internal static class LoomStoreFactory
         }
 
         LoomOptions copy = options.Copy();
-        List<string> errors = [.. copy.Errors(), .. BackupSettings.Errors(copy)];
-        if (errors.Count > 0)
-        {
-            throw new LoomException(
-                LoomErrorCode.CannotOpen,
-                "the options cannot be used. Nothing was opened. " + string.Join(" ", errors)
-            );
-        }
-
+        Check(copy);
         ObserverDirectory? scratch = ScratchOf(copy);
         copy.DataDirectory = scratch?.Folder ?? copy.DataDirectory;
         EventJournal journal = EventKeeper.Begin();
@@ -139,6 +131,19 @@ internal static class LoomStoreFactory
             }
 
             throw;
+        }
+    }
+
+    /// <exception cref="LoomException">CannotOpen: the message names all faults of the options.</exception>
+    public static void Check(LoomOptions options)
+    {
+        List<string> errors = [.. options.Errors(), .. BackupSettings.Errors(options)];
+        if (errors.Count > 0)
+        {
+            throw new LoomException(
+                LoomErrorCode.CannotOpen,
+                "the options cannot be used. Nothing was opened. " + string.Join(" ", errors)
+            );
         }
     }
 

@@ -50,6 +50,11 @@ internal sealed class DataOperations(ResponseBudget responses)
     /// <summary>A response holds for all attempts of the client, and an error only for this one (P6).</summary>
     public async Task<WriteResponse> WriteAsync(ILoomReplica caller, WriteRequest request, ServerCallContext context)
     {
+        if (request is { Session: 0, Secret.IsEmpty: true })
+        {
+            return await ApplyAsync(caller, request.Write ?? new StoreWrite(), context);
+        }
+
         ClientWrite attempt = new(request.Secret.Span, request.Session, request.Sequence, request.Floor);
         try
         {

@@ -56,7 +56,7 @@ internal sealed class AuthService(Callers callers, HeaderSource headers, Logins 
             HttpContext http = context.GetHttpContext();
             LoginRequest login = new(request.Name, request.Password, http.Connection.RemoteIpAddress, context.Peer)
             {
-                AllowsLocal = http.Request.Headers.ContainsKey(Logins.AllowLocalHeader),
+                AllowsLocal = http.Request.Headers.ContainsKey(CallMetadata.AllowLocalLogin),
             };
             AuthToken token = await logins.LogInAsync(auth, login, context.CancellationToken);
             return new Wire.AuthenticateResponse { Header = headers.At(token.Revision), Token = token.Text };

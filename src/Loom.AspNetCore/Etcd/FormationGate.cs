@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Translation;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Etcd;
@@ -23,7 +24,7 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
     /// <summary>It writes nothing here, and the caller must get on to the status, which says what is missing.</summary>
     private static bool IsLocalLogin(ServerCallContext context) =>
         context.Method == "/etcdserverpb.Auth/Authenticate"
-        && context.GetHttpContext().Request.Headers.ContainsKey(Logins.AllowLocalHeader);
+        && context.GetHttpContext().Request.Headers.ContainsKey(CallMetadata.AllowLocalLogin);
 
     private static bool Writes(string method) =>
         method != "/etcdserverpb.KV/Range"

@@ -15,9 +15,6 @@ namespace Loom.AspNetCore.Etcd;
 /// </summary>
 internal sealed class Logins(RefusedLogins refused, ILogger<Logins> log, SignedTokens? signed = null)
 {
-    /// <summary>With this metadata, a caller of Authenticate accepts a local token.</summary>
-    public const string AllowLocalHeader = "loom-allow-local-login";
-
     private const string LocalPrefix = "local-";
 
     // A member notices the loss of its quorum only after seconds, and a quorum with full disks commits no login at all.

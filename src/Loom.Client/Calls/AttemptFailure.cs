@@ -26,7 +26,7 @@ internal static class AttemptFailure
             );
         }
 
-        if ((CallMetadata.ErrorOf(failure) ?? LimitOf(failure)) is { } said)
+        if ((CallMetadata.ErrorOf(failure) ?? LimitOf(failure) ?? RefusalOf(failure)) is { } said)
         {
             return said;
         }
@@ -47,6 +47,38 @@ internal static class AttemptFailure
                 or LoomErrorCode.Stopped
                 or LoomErrorCode.Failed
                 or LoomErrorCode.Corruption;
+
+    /// <summary>The server stops or was removed, or the connection to it has broken.</summary>
+    public static bool IsServerGone(LoomException error) =>
+        error.Code == LoomErrorCode.Stopped
+        || error.InnerException is ObjectDisposedException or RpcException { Status.DebugException: not null };
+
+    /// <summary>A response without the store's trailers, as etcd gives it. Only some statuses say that nothing was applied.</summary>
+    private static LoomException? RefusalOf(RpcException failure)
+    {
+        return failure.Status switch
+        {
+            { DebugException: not null } => null,
+            { Detail: var text } when text.EndsWith("invalid auth token", StringComparison.Ordinal) => Refusal(
+                LoomErrorCode.InvalidToken
+            ),
+            { Detail: "etcdserver: authentication is not enabled" } => Refusal(LoomErrorCode.AuthNotEnabled),
+            { Detail: "etcdserver: no leader" } => Refusal(LoomErrorCode.DeadlineExceeded),
+            { Detail: var text } when text.StartsWith("etcdserver: request timed out", StringComparison.Ordinal) =>
+                new OutcomeUnknownException(LoomErrorCode.DeadlineExceeded, text, failure),
+            {
+                StatusCode: StatusCode.InvalidArgument
+                    or StatusCode.OutOfRange
+                    or StatusCode.NotFound
+                    or StatusCode.FailedPrecondition
+                    or StatusCode.PermissionDenied
+                    or StatusCode.Unauthenticated
+            } => Refusal(LoomErrorCode.InvalidRequest),
+            _ => null,
+        };
+
+        LoomException Refusal(LoomErrorCode code) => new(code, failure.Status.Detail, WriteOutcome.NotApplied, failure);
+    }
 
     /// <summary>The server refuses these before it reads the request, in gRPC's words.</summary>
     private static LoomException? LimitOf(RpcException failure) =>

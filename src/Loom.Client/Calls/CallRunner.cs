@@ -21,7 +21,11 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
-    public ClientCall Begin(CallKind kind, CancellationToken token) => new(kind, settings.RequestTimeout, token);
+    /// <summary>The <see cref="ClientCall.MayRetry"/> of later calls. A short command reports a lost quorum at once.</summary>
+    public bool MayRetry { get; set; } = true;
+
+    public ClientCall Begin(CallKind kind, CancellationToken token, TimeSpan? timeout = null) =>
+        new(kind, timeout ?? settings.RequestTimeout, token) { MayRetry = MayRetry };
 
     /// <exception cref="LoomException">Its outcome covers all attempts.</exception>
     public async ValueTask<TResponse> RunAsync<TRequest, TResponse>(
@@ -30,7 +34,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         TRequest request,
         Rpc<TRequest, TResponse> rpc
     )
-        where TRequest : IMessage
+        where TRequest : IMessage?
     {
         for (int failures = 0, logins = 0; ; failures++)
         {
@@ -40,7 +44,10 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             try
             {
                 // The time is kept here: a deadline of gRPC would cost the server a timer for each call.
-                using ServerConnection.Waiter waiter = server.Wait(request.CalculateSize());
+                using ServerConnection.Waiter waiter = server.Wait(
+                    request?.CalculateSize() ?? 0,
+                    mustFinish: call.Kind == CallKind.PlainWrite
+                );
                 using AsyncUnaryCall<TResponse> attempt = rpc(server, request, new CallOptions(headers));
                 response = attempt.ResponseAsync;
                 return await response.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
@@ -52,6 +59,12 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             catch (Exception exception) when (exception is RpcException or ObjectDisposedException)
             {
                 error = AttemptFailure.Of(exception, server, wasBegun: response is not null);
+            }
+
+            if (AttemptFailure.IsServerGone(error))
+            {
+                // Also where this call ends here: the next one must find another server.
+                server.Check();
             }
 
             if (error.Outcome == WriteOutcome.Unknown)
@@ -109,9 +122,15 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     /// <exception cref="LoomException">No further attempt would help, or the time is over.</exception>
     public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
     {
+        Task changed = servers.Changed;
+        if (error.Code == LoomErrorCode.DeadlineExceeded)
+        {
+            server.MarkSlow();
+        }
+
         // A caller can back off from an overload only if it is told. A write in doubt needs its outcome more.
         if (
-            !call.MayRetry
+            !(call.MayRetry || (settings.Endpoints.Length > 1 && AttemptFailure.IsServerGone(error)))
             || !(AttemptFailure.MayPass(error) || (call.IsInDoubt && error.Code == LoomErrorCode.Overloaded))
         )
         {
@@ -119,12 +138,6 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
         }
 
         call.Cause = error;
-        Task changed = servers.Changed;
-        if (error.Code == LoomErrorCode.DeadlineExceeded)
-        {
-            server.MarkSlow();
-        }
-
         server.Check();
         if (servers.Server == server)
         {

@@ -1,4 +1,6 @@
 using Google.Protobuf;
+using Grpc.Core;
+using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Store;
 
@@ -25,6 +27,20 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
     )
         where TRequest : IMessage => core.Runner.RunAsync(Begin(kind, token), credentials, request, rpc);
 
+    /// <summary>An RPC of an operator. Its request is small. Without a timeout it has the client's.</summary>
+    public ValueTask<TResponse> CallAsync<TResponse>(
+        CallKind kind,
+        Func<ServerConnection, CallOptions, AsyncUnaryCall<TResponse>> rpc,
+        TimeSpan? timeout,
+        CancellationToken token
+    ) =>
+        core.Runner.RunAsync(
+            core.Runner.Begin(kind, token, timeout),
+            credentials,
+            (IMessage?)null,
+            (server, _, options) => rpc(server, options)
+        );
+
     public ClientCall Begin(CallKind kind, CancellationToken token)
     {
         ThrowIfDisposed();
@@ -34,7 +50,9 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
     public ValueTask<WriteResponse> WriteAsync(StoreWrite write, CancellationToken token)
     {
         ThrowIfDisposed();
-        return core.Writes.WriteAsync(write, credentials, token);
+        return core.Settings.IsForCommand
+            ? WriteWithoutSessionAsync(write, token)
+            : core.Writes.WriteAsync(write, credentials, token);
     }
 
     public async ValueTask<ReadResponse> ReadAsync(
@@ -74,6 +92,19 @@ internal sealed class CallerCalls(ClientCore core, Credentials credentials, bool
                 "The client was disposed of, or its host has stopped. End the work that uses it first, or make a new one."
             );
         }
+    }
+
+    private async ValueTask<WriteResponse> WriteWithoutSessionAsync(StoreWrite write, CancellationToken token)
+    {
+        WriteResponse response = await CallAsync(
+                CallKind.PlainWrite,
+                new WriteRequest { Write = write },
+                static (server, sent, options) => server.Data.WriteAsync(sent, options),
+                token
+            )
+            .ConfigureAwait(false);
+        core.Seen.Raise(response.Revision);
+        return response;
     }
 
     private async ValueTask<ReadResponse> ReadNowAsync(

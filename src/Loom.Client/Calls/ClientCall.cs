@@ -34,17 +34,15 @@ internal sealed class ClientCall(CallKind kind, TimeSpan timeout, CancellationTo
     /// <summary>Why the newest attempt failed.</summary>
     public LoomException? Cause { get; set; }
 
-    /// <summary>After this time a failure ends the call, although an attempt that is under way may go on.</summary>
-    public TimeSpan RetryFor { get; init; } = TimeSpan.MaxValue;
-
-    public bool MayRetry => Stopwatch.GetElapsedTime(began) < RetryFor;
+    /// <summary>False: a failure that may pass ends the call, too. The call still leaves a server that is gone.</summary>
+    public bool MayRetry { get; init; } = true;
 
     public TimeSpan Left => timeout - Stopwatch.GetElapsedTime(began) is { Ticks: > 0 } left ? left : TimeSpan.Zero;
 
     private bool IsWrite => kind is CallKind.SessionWrite or CallKind.PlainWrite;
 
     /// <summary>A call that this one needs first, within its time.</summary>
-    public ClientCall Step() => new(CallKind.Read, Left, token);
+    public ClientCall Step() => new(CallKind.Read, Left, token) { MayRetry = MayRetry };
 
     /// <summary>The server may have got the request, and its response is lost.</summary>
     public void Doubt() => IsInDoubt |= IsWrite;

@@ -17,6 +17,12 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
 {
     private readonly SemaphoreSlim loggingIn = new(1, 1);
     private Metadata? headers;
+    private string? borrowed;
+
+    /// <summary>A server without a quorum may give a token that counts only there. One without data needs none.</summary>
+    public bool AllowsLocalLogin { get; init; }
+
+    public bool HasPassword => password is not null;
 
     /// <summary>The token that was given.</summary>
     public string? Token => token;
@@ -26,7 +32,12 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
 
     public static Metadata HeadersOf(ulong cluster, string? token)
     {
-        Metadata made = new() { { CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture) } };
+        Metadata made = [];
+        if (cluster != 0)
+        {
+            made.Add(CallMetadata.Cluster, cluster.ToString("x", CultureInfo.InvariantCulture));
+        }
+
         if (token is not null)
         {
             made.Add("token", token);
@@ -39,22 +50,33 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         CallRunner runner,
         ClientCall call,
         string user,
-        string password
+        string password,
+        bool allowsLocal = false
     ) =>
         runner.RunAsync(
             call,
             new Credentials(token: null),
             new Wire.AuthenticateRequest { Name = user, Password = password },
-            static (server, request, options) =>
-                new Wire.Auth.AuthClient(server.Invoker).AuthenticateAsync(request, options)
+            (server, request, options) =>
+                new Wire.Auth.AuthClient(server.Invoker).AuthenticateAsync(
+                    request,
+                    allowsLocal
+                        ? options.WithHeaders([.. options.Headers!, new(CallMetadata.AllowLocalLogin, "true")])
+                        : options
+                )
         );
+
+    /// <summary>The same caller for another client. That client tries this one's token first, which saves a login.</summary>
+    public Credentials Lend() =>
+        new(token, user, password) { AllowsLocalLogin = AllowsLocalLogin, borrowed = Headers?.GetValue("token") };
 
     /// <summary>One caller at a time logs in, because a password costs the server tens of milliseconds.</summary>
     public async ValueTask<Metadata> LogInAsync(CallRunner runner, ClientCall call, ulong cluster)
     {
-        if (password is null)
+        string? known = token ?? borrowed;
+        if (password is null || known is not null)
         {
-            return headers = HeadersOf(cluster, token);
+            return headers = HeadersOf(cluster, known);
         }
 
         if (call.Kind == CallKind.Renewal)
@@ -69,13 +91,20 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
                 ?? (
                     headers = HeadersOf(
                         cluster,
-                        (await AuthenticateAsync(runner, call.Step(), user!, password).ConfigureAwait(false)).Token
+                        (
+                            await AuthenticateAsync(runner, call.Step(), user!, password, AllowsLocalLogin)
+                                .ConfigureAwait(false)
+                        ).Token
                     )
                 );
         }
         catch (LoomException refusal) when (refusal.Code == LoomErrorCode.AuthNotEnabled)
         {
             return headers = HeadersOf(cluster, null);
+        }
+        catch (LoomException refusal) when (refusal.Code == LoomErrorCode.StateAwaited && AllowsLocalLogin)
+        {
+            return HeadersOf(cluster, null);
         }
         catch (LoomException refusal)
         {
@@ -94,11 +123,16 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
     /// <summary>True: a new login may help against this refusal, and the next attempt makes one.</summary>
     public bool Renew(Metadata used, LoomErrorCode refusal)
     {
-        if (password is null || refusal is not (LoomErrorCode.InvalidToken or LoomErrorCode.AuthenticationRequired))
+        // A server that is cut off cannot check a token that another one gave.
+        bool mayHelp =
+            refusal is LoomErrorCode.InvalidToken or LoomErrorCode.AuthenticationRequired
+            || (refusal == LoomErrorCode.NoQuorum && borrowed is not null);
+        if (password is null || !mayHelp)
         {
             return false;
         }
 
+        borrowed = null;
         Interlocked.CompareExchange(ref headers, null, used);
         return true;
     }

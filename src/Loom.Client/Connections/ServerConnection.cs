@@ -35,6 +35,7 @@ internal sealed class ServerConnection : IDisposable
     private volatile ServerHealth health;
     private volatile bool wasHeard;
     private int waiting;
+    private int finishing;
     private long uploadBytes;
     private int silentTicks;
     private int ticksSincePing;
@@ -72,6 +73,9 @@ internal sealed class ServerConnection : IDisposable
         Data = new Data.DataClient(Invoker);
     }
 
+    /// <summary>A server without the service Data counts as ready while it responds.</summary>
+    public bool MayBeEtcd { get; init; }
+
     public Uri Url { get; }
 
     public EndPoint Address { get; }
@@ -107,7 +111,10 @@ internal sealed class ServerConnection : IDisposable
     }
 
     /// <summary>A caller waits for this server, until it disposes of the result.</summary>
-    public Waiter Wait(int requestBytes = 0) => new(this, requestBytes < UploadBytesPerTick ? 0 : requestBytes);
+    /// <param name="requestBytes">The size of the request.</param>
+    /// <param name="mustFinish">The call cannot be repeated elsewhere, so it may go on while the server responds.</param>
+    public Waiter Wait(int requestBytes = 0, bool mustFinish = false) =>
+        new(this, requestBytes < UploadBytesPerTick ? 0 : requestBytes, mustFinish ? 1 : 0);
 
     /// <summary>A call has failed here. A ping tells whether the server is the reason.</summary>
     public void Check()
@@ -129,7 +136,7 @@ internal sealed class ServerConnection : IDisposable
     public void Leave()
     {
         _ = left.CancelAsync();
-        if (health is ServerHealth.Silent or ServerHealth.Unready)
+        if (health == ServerHealth.Silent || (health == ServerHealth.Unready && Volatile.Read(ref finishing) == 0))
         {
             Dispose();
         }
@@ -154,7 +161,14 @@ internal sealed class ServerConnection : IDisposable
     private async Task<HelloResponse> HelloAsync(CancellationToken token)
     {
         using AsyncUnaryCall<HelloResponse> call = Data.HelloAsync(new HelloRequest(), cancellationToken: token);
-        return await call.ResponseAsync.ConfigureAwait(false);
+        try
+        {
+            return await call.ResponseAsync.ConfigureAwait(false);
+        }
+        catch (RpcException failure) when (MayBeEtcd && failure.StatusCode == StatusCode.Unimplemented)
+        {
+            return new HelloResponse { Ready = true };
+        }
     }
 
     private void Take(HelloResponse hello)
@@ -173,7 +187,7 @@ internal sealed class ServerConnection : IDisposable
         }
         catch (Exception exception) when (exception is RpcException or ObjectDisposedException) { }
 
-        if (hello is null || hello.ClusterId != Hello.ClusterId)
+        if (hello is null || (hello.ClusterId != Hello.ClusterId && Hello.ClusterId != 0))
         {
             Change(static _ => ServerHealth.Broken);
             return;
@@ -237,10 +251,12 @@ internal sealed class ServerConnection : IDisposable
     {
         private readonly ServerConnection connection;
         private readonly int bytes;
+        private readonly int finishing;
 
-        public Waiter(ServerConnection connection, int bytes)
+        public Waiter(ServerConnection connection, int bytes, int finishing)
         {
-            (this.connection, this.bytes) = (connection, bytes);
+            (this.connection, this.bytes, this.finishing) = (connection, bytes, finishing);
+            Interlocked.Add(ref connection.finishing, finishing);
             Interlocked.Increment(ref connection.waiting);
             Interlocked.Add(ref connection.uploadBytes, bytes);
         }
@@ -249,6 +265,7 @@ internal sealed class ServerConnection : IDisposable
         {
             Interlocked.Add(ref connection.uploadBytes, -bytes);
             Interlocked.Decrement(ref connection.waiting);
+            Interlocked.Add(ref connection.finishing, -finishing);
         }
     }
 }

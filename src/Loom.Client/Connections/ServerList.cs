@@ -39,7 +39,7 @@ internal sealed class ServerList(ClientSettings settings)
     public Uri[] InOrder(Uri? leaving)
     {
         Uri[] all = [.. settings.Endpoints.Union(settings.FollowMembers ? datacenters.Keys : [])];
-        if (!settings.KeepsOrder)
+        if (!settings.IsForCommand)
         {
             Random.Shared.Shuffle(all);
         }

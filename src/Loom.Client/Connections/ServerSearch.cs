@@ -22,19 +22,27 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
 
     private static readonly TimeSpan GreetingTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly ConcurrentQueue<(LoomErrorCode Code, string Text)> failures = new();
+    private readonly ConcurrentQueue<(LoomErrorCode Code, string Text, Exception? Cause)> failures = new();
 
     // A first greeting is slow in a process that has just started. That must not undo the order of the endpoints.
-    private readonly TimeSpan headStart =
-        settings.KeepsOrder && cluster == 0 ? GreetingTimeout : TimeSpan.FromMilliseconds(200);
+    private readonly TimeSpan headStart = TimeSpan.FromMilliseconds(
+        settings.IsForCommand && last is null ? Math.Min(2_000, settings.RequestTimeout.TotalMilliseconds) : 200
+    );
+
+    // The user of a command says how long a node may take.
+    private readonly TimeSpan greetingTimeout =
+        settings.IsForCommand && last is null ? settings.RequestTimeout : GreetingTimeout;
 
     /// <summary>
     /// Why no server was found. NoQuorum: that may pass. Another code: each address has responded, and waiting will not help.
+    /// Its inner exception is that of the first address that failed.
     /// </summary>
     public LoomException Failure =>
         new(
             failures.Select(one => one.Code).Distinct().ToArray() is [var only] ? only : LoomErrorCode.NoQuorum,
-            $"The client has found no server. {string.Join(" ", failures.Select(one => one.Text).Distinct().Take(8))}"
+            $"The client has found no server. {string.Join(" ", failures.Select(one => one.Text).Distinct().Take(8))}",
+            WriteOutcome.NotApplied,
+            failures.FirstOrDefault().Cause
         );
 
     /// <summary>Null: there is none, or the search was cancelled. It throws nothing.</summary>
@@ -62,6 +70,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
                 running.Add(greet(candidates[next++], race.Token));
             }
 
+            bool wasFound = best is not null;
             Task any = running.Count > 0 ? Task.WhenAny(running) : Task.CompletedTask;
             await any.WaitAsync(next < candidates.Count ? headStart : Timeout.InfiniteTimeSpan, CancellationToken.None)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -71,6 +80,12 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
                 ServerConnection? found = await done.ConfigureAwait(false);
                 (best, found) = best is null || found?.Health > best.Health ? (found, best) : (best, found);
                 found?.Dispose();
+            }
+
+            if (best is not null && !wasFound)
+            {
+                // A server that responds must not wait long for one that may be better.
+                race.CancelAfter(GreetingTimeout);
             }
         }
 
@@ -89,7 +104,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         try
         {
             addresses = await Dns.GetHostAddressesAsync(url.IdnHost, token)
-                .WaitAsync(GreetingTimeout, token)
+                .WaitAsync(greetingTimeout, token)
                 .ConfigureAwait(false);
         }
         catch (Exception exception)
@@ -110,11 +125,14 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
     private async Task<ServerConnection?> GreetAsync(Uri url, EndPoint address, CancellationToken token)
     {
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(token);
-        timeout.CancelAfter(GreetingTimeout);
+        timeout.CancelAfter(greetingTimeout);
         ServerConnection? server = null;
         try
         {
-            server = new ServerConnection(url, address, settings.HandshakeWith(url));
+            server = new ServerConnection(url, address, settings.HandshakeWith(url))
+            {
+                MayBeEtcd = settings.IsForCommand,
+            };
             await server.GreetAsync(timeout.Token).ConfigureAwait(false);
             if (Fits(server))
             {
@@ -128,7 +146,11 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         catch (Exception exception) when (exception is RpcException or TlsFileException or NotSupportedException)
         {
             string why = timeout.IsCancellationRequested ? "it did not respond in time" : ReasonOf(exception);
-            Fail(url, $"cannot be reached: {why.TrimEnd('.')}.{(HasHungUp(exception) ? PeerPortHint : "")}");
+            Fail(
+                url,
+                $"cannot be reached: {why.TrimEnd('.')}.{(HasHungUp(exception) ? PeerPortHint : "")}",
+                cause: timeout.IsCancellationRequested ? new TimeoutException(why) : exception
+            );
         }
 
         server?.Dispose();
@@ -148,7 +170,7 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
 
     private bool Fits(ServerConnection server)
     {
-        if (server.Hello.ClusterId == 0)
+        if (server.Hello.ClusterId == 0 && (cluster != 0 || !settings.IsForCommand))
         {
             Fail(server.Url, "is in no cluster yet.");
             return false;
@@ -167,10 +189,15 @@ internal sealed class ServerSearch(ClientSettings settings, ulong cluster, EndPo
         return datacenter is null || (server.Hello.Ready && server.Hello.Datacenter == datacenter);
     }
 
-    private ServerConnection? Fail(Uri url, string why, LoomErrorCode code = LoomErrorCode.NoQuorum)
+    private ServerConnection? Fail(
+        Uri url,
+        string why,
+        LoomErrorCode code = LoomErrorCode.NoQuorum,
+        Exception? cause = null
+    )
     {
         string name = SocketUrl.Of(url)?.ToString() ?? $"{url.Scheme}://{url.Authority}";
-        failures.Enqueue((code, $"{name} {why}"));
+        failures.Enqueue((code, $"{name} {why}", cause));
         return null;
     }
 }

@@ -24,8 +24,11 @@ internal sealed class ClientSettings(LoomClientOptions options)
 
     public ILogger Log { get; } = options.LoggerFactory?.CreateLogger("Loom.Client") ?? NullLogger.Instance;
 
-    /// <summary>The endpoints are tried in their order, as the user of a command expects. False: clients spread over them.</summary>
-    public bool KeepsOrder { get; init; }
+    /// <summary>
+    /// The client serves one command of <c>loom</c>. It tries the endpoints in their order. It accepts a node without a
+    /// cluster, and etcd. It opens no session, because a script's many commands would end those of applications.
+    /// </summary>
+    public bool IsForCommand { get; init; }
 
     /// <summary>In place of the options of TLS. Null: their files are read for each server.</summary>
     public ClientHandshakes? Handshakes { get; init; }

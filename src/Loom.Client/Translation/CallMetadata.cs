@@ -15,6 +15,9 @@ internal static class CallMetadata
     /// <summary>A change of a password fails for a user without one. Otherwise it succeeds and sets none, as in etcd.</summary>
     public const string RequirePassword = "loom-require-password";
 
+    /// <summary>A caller of Authenticate accepts a token that counts only on this member.</summary>
+    public const string AllowLocalLogin = "loom-allow-local-login";
+
     public const string CodeTrailer = "loom-code";
     public const string OutcomeTrailer = "loom-outcome";
     public const string MessageTrailer = "loom-message-bin";

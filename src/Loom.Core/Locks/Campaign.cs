@@ -29,7 +29,7 @@ internal sealed class Campaign
         this.options.Check();
         log = (this.options.LoggerFactory ?? NullLoggerFactory.Instance).CreateLogger("Loom.Store.Lock");
         Name = name;
-        Line = new LockQueue(store, Encoding.UTF8.GetBytes(name));
+        Line = new LockQueue(store, Encoding.UTF8.GetBytes(name)) { Waiting = this.options.Waiting };
     }
 
     public string Name { get; }
@@ -46,7 +46,13 @@ internal sealed class Campaign
         for (int tries = 1; ; tries++)
         {
             RenewedLease lease = await RenewedLease
-                .GrantAsync(store, options.TimeToLive, options.TimeProvider ?? store.Time, cancellationToken)
+                .GrantAsync(
+                    store,
+                    options.TimeToLive,
+                    options.TimeProvider ?? store.Time,
+                    cancellationToken,
+                    options.RenewalsPerLife
+                )
                 .ConfigureAwait(false);
             LockHandle? hold = null;
             try

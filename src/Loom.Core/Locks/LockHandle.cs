@@ -37,6 +37,7 @@ public sealed class LockHandle : IAsyncDisposable
         this.claim = claim;
         this.log = log;
         Name = name;
+        WonAt = since;
         Token = new FencingToken(epoch, claim.CreateRevision, claim.Key);
         Store = new FencedStore(store, Token, knowsEpoch: true, lost: OnRefused)
         {
@@ -68,7 +69,10 @@ public sealed class LockHandle : IAsyncDisposable
     /// <summary>Whether the hold is believed to stand, by this process's clock as well.</summary>
     public bool IsHeld => lease.Lives;
 
-    /// <summary>For tests: which renewal is confirmed.</summary>
+    /// <summary>The revision at which the claim was seen to come first.</summary>
+    internal Revision WonAt { get; }
+
+    /// <summary>Tells how old the last confirmed renewal is.</summary>
     internal RenewedLease RenewedLease => lease;
 
     /// <summary>Why it was lost; null: it was not, or was disposed of.</summary>

@@ -37,15 +37,21 @@ internal sealed class LockQueue
         prefix = [.. name.Span, (byte)'/'];
     }
 
+    /// <summary>Is called each time that a claim has found another one before it.</summary>
+    public Action? Waiting { get; init; }
+
     /// <summary>The key of a claim with this lease.</summary>
-    public ReadOnlyMemory<byte> KeyOf(long lease)
+    public ReadOnlyMemory<byte> KeyOf(long lease) => (byte[])[.. prefix.AsSpan(..^1), .. SuffixOf(lease).Span];
+
+    /// <summary>What follows the name in the key of a claim, from its <c>/</c> on.</summary>
+    public static ReadOnlyMemory<byte> SuffixOf(long lease)
     {
         // As Go prints an int64: the digits of its amount behind its sign.
         string digits =
             lease < 0
                 ? "-" + unchecked((ulong)-lease).ToString("x", CultureInfo.InvariantCulture)
                 : lease.ToString("x", CultureInfo.InvariantCulture);
-        return (byte[])[.. prefix, .. Encoding.ASCII.GetBytes(digits)];
+        return Encoding.ASCII.GetBytes("/" + digits);
     }
 
     /// <summary>
@@ -143,7 +149,7 @@ internal sealed class LockQueue
             // The claim of a longer name ends in the same way.
             return
                 await FirstAsync(ReadConsistency.Local).ConfigureAwait(false) is { Leader: var first }
-                && !first.Key.Span.EndsWith(KeyOf(first.Lease).Span[(prefix.Length - 1)..])
+                && !first.Key.Span.EndsWith(SuffixOf(first.Lease).Span)
                 ? first
                 : null;
         }
@@ -220,6 +226,7 @@ internal sealed class LockQueue
                 return at;
             }
 
+            Waiting?.Invoke();
             LoomException? end = await ChangeAsync(claim.Key, before, at, timeout).ConfigureAwait(false);
             if (end is null)
             {

@@ -1,3 +1,4 @@
+using Loom.Store.Locks;
 using Microsoft.Extensions.Logging;
 
 namespace Loom.Store;
@@ -21,6 +22,12 @@ public sealed class LoomLockOptions
 
     /// <summary>Where a lost hold is logged. Default null: nowhere.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
+
+    /// <summary>More renewals leave more time for a failover, to a holder that must stop before its lease is lost.</summary>
+    internal int RenewalsPerLife { get; set; } = RenewedLease.DefaultRenewalsPerLife;
+
+    /// <summary>Is called when a claim begins to wait for another one.</summary>
+    internal Action? Waiting { get; set; }
 
     internal LoomLockOptions Copy() => (LoomLockOptions)MemberwiseClone();
 

@@ -12,7 +12,8 @@ namespace Loom.Store.Locks;
 /// </summary>
 internal sealed class RenewedLease : IAsyncDisposable
 {
-    private const int RenewalsPerLife = 3;
+    public const int DefaultRenewalsPerLife = 3;
+
     private const int MaxRevokes = 3;
     private const double Trusted = 0.9;
 
@@ -36,13 +37,13 @@ internal sealed class RenewedLease : IAsyncDisposable
     private string? reason;
     private LoomException? lastError;
 
-    private RenewedLease(ILoomStore store, long id, TimeSpan timeToLive, TimeProvider time)
+    private RenewedLease(ILoomStore store, long id, TimeSpan timeToLive, TimeProvider time, int renewalsPerLife)
     {
         this.store = store;
         this.time = BootTime.For(time);
         brake = (time as IBrakedClock)?.Brake();
         Id = id;
-        interval = Shorter(timeToLive, LongestTrust) / RenewalsPerLife;
+        interval = Shorter(timeToLive, LongestTrust) / renewalsPerLife;
         lost = new CancellationTokenSource(Timeout.InfiniteTimeSpan, this.time);
         Lost = lost.Token;
     }
@@ -63,6 +64,21 @@ internal sealed class RenewedLease : IAsyncDisposable
             }
         }
     }
+
+    /// <summary>The share of its time to live that has passed since <see cref="TrustedFrom"/>.</summary>
+    public double Used
+    {
+        get
+        {
+            lock (gate)
+            {
+                return time.GetElapsedTime(trustedFrom) / trustedFor * Trusted;
+            }
+        }
+    }
+
+    /// <summary>The cluster has confirmed that the lease has ended.</summary>
+    public bool IsRevoked { get; private set; }
 
     /// <summary>Asks the clock, too: a process that was stopped knows before its timers do.</summary>
     public bool Lives
@@ -95,13 +111,14 @@ internal sealed class RenewedLease : IAsyncDisposable
         ILoomStore store,
         TimeSpan timeToLive,
         TimeProvider time,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        int renewalsPerLife = DefaultRenewalsPerLife
     )
     {
         // The id is chosen here, so that a grant whose response was lost can be taken back; and one that is taken is that
         // one.
         long id = LeaseIds.Draw();
-        RenewedLease lease = new(store, id, timeToLive, time);
+        RenewedLease lease = new(store, id, timeToLive, time, renewalsPerLife);
         try
         {
             long sent = lease.time.GetTimestamp();
@@ -151,6 +168,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             try
             {
                 await store.Leases.RevokeAsync(Id, limit.Token).ConfigureAwait(false);
+                IsRevoked = true;
                 break;
             }
             catch (LoomException exception)
@@ -161,6 +179,7 @@ internal sealed class RenewedLease : IAsyncDisposable
                 when (exception is LoomException or OperationCanceledException or ObjectDisposedException)
             {
                 // The lease has ended already, or the cluster cannot be reached. Then it ends by itself.
+                IsRevoked = exception is LoomException { Code: LoomErrorCode.LeaseNotFound };
                 break;
             }
         }

@@ -150,7 +150,7 @@ internal static class ErrorTable
             LoomErrorCode.CorruptAlarm,
             "corrupt cluster",
             "The alarm CORRUPT is active: the members' data differs, and no majority agrees. Every write is refused. Reads still work.",
-            "Compare the members with: loom member hash. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm."
+            "Compare the members with: loom doctor --hashes. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm."
         ),
         new(
             LoomErrorCode.TargetExists,

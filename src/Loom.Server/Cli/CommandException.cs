@@ -1,3 +1,5 @@
+using Loom.Store;
+
 namespace Loom.Server.Cli;
 
 /// <summary>A command cannot do its work: exit code, cause, fix.</summary>
@@ -11,11 +13,16 @@ internal sealed class CommandException(int exitCode, string problem, string? fix
     /// <summary>LOOM1007, or null.</summary>
     public string? Code { get; } = code;
 
-    /// <summary>The server has no such service or method: it is older, or it is no Loom node.</summary>
+    /// <summary>The server has no such service or method: it is no node of Loom.</summary>
     public bool IsUnimplemented { get; init; }
 
     /// <summary>The endpoint did not connect or respond within <c>--timeout</c>.</summary>
     public bool IsTimeout { get; init; }
+
+    /// <summary>The cause lies in a server or in this moment, and not in the request.</summary>
+    public bool MayPass =>
+        ExitCode is Errors.ExitCode.NoQuorum or Errors.ExitCode.Unreachable
+        || Code == LoomError.NameOf(LoomErrorCode.Overloaded);
 
     /// <summary>The command line is wrong.</summary>
     public static CommandException Usage(string problem, string? fix) => new(Errors.ExitCode.Usage, problem, fix);

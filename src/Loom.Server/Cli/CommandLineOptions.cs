@@ -13,6 +13,7 @@ namespace Loom.Server.Cli;
 internal sealed class CommandLineOptions
 {
     private readonly CommandContext context;
+    private readonly Dictionary<Command, Option[]> unused = [];
     private readonly Option<string?> endpoints = new("--endpoints")
     {
         HelpName = "host:port,...",
@@ -80,21 +81,35 @@ internal sealed class CommandLineOptions
         named.CompletionSources.Add(_ => ContextCommands.Names(context));
     }
 
+    private Option[] OfConnection => [endpoints, named, timeout, certs, cacert, cert, key, skipVerify, user, password];
+
+    /// <summary>They belong to the root, so that they may stand before the command, as with etcdctl.</summary>
     public void AddTo(Command root)
     {
-        Option[] all = [endpoints, named, output, timeout, certs, cacert, cert, key, skipVerify, user, password, quiet];
-        foreach (Option option in all)
+        foreach (Option option in (Option[])[output, quiet, .. OfConnection])
         {
             option.Recursive = true;
             root.Add(option);
         }
     }
 
+    /// <summary>For a command that calls a member.</summary>
     public Command SetAction(Command command, Func<ParseResult, CommandSession, Task<int>> action)
     {
+        unused[command] = [];
         command.SetAction((parsed, cancellationToken) => RunAsync(parsed, action, cancellationToken));
         return command;
     }
+
+    /// <summary>For a command that calls no member.</summary>
+    public Command SetLocalAction(Command command, Func<ParseResult, CommandSession, Task<int>> action)
+    {
+        unused[SetAction(command, action)] = OfConnection;
+        return command;
+    }
+
+    /// <summary>What the help of a command leaves out. A group of commands uses no option itself.</summary>
+    public Option[] UnusedBy(Command command) => unused.GetValueOrDefault(command) ?? [output, quiet, .. OfConnection];
 
     private async Task<int> RunAsync(
         ParseResult parsed,
@@ -104,7 +119,7 @@ internal sealed class CommandLineOptions
     {
         try
         {
-            using CommandSession session = Open(parsed, cancellationToken);
+            await using CommandSession session = Open(parsed, cancellationToken);
             return await action(parsed, session);
         }
         catch (CommandException exception)
@@ -146,15 +161,15 @@ internal sealed class CommandLineOptions
     public (Connection Connection, string? Context) Resolve(ParseResult parsed) =>
         ContextChoice.Resolve(Flags(parsed), parsed.GetValue(named), context.Environment);
 
-    public static NodeClient Connect(
+    public static CommandClient Connect(
         Connection to,
         CommandContext context,
         TimeSpan limit,
         CancellationToken cancellationToken
     )
     {
-        return new NodeClient(
-            NodeClient.ParseEndpoints(to.Endpoints ?? NodeClient.DefaultEndpoint),
+        return new CommandClient(
+            Endpoints.Parse(to.Endpoints ?? Endpoints.Default),
             ClientTls.Of(to.Cacert ?? "", to.Cert ?? "", to.Key ?? "", to.InsecureSkipTlsVerify == true),
             Login.Of(to.User ?? "", to.Password ?? "", context.AskSecret),
             limit,
@@ -184,7 +199,7 @@ internal sealed class CommandLineOptions
         };
         return new CommandSession(
             context,
-            new Lazy<NodeClient>(() => Connect(Resolve(parsed).Connection, context, limit, cancellationToken)),
+            new Lazy<CommandClient>(() => Connect(Resolve(parsed).Connection, context, limit, cancellationToken)),
             new DataWriter(context.Output, mode, context.IsTerminal),
             parsed.GetValue(quiet),
             cancellationToken
@@ -195,14 +210,14 @@ internal sealed class CommandLineOptions
 /// <summary>One run of a client command.</summary>
 internal sealed class CommandSession(
     CommandContext context,
-    Lazy<NodeClient> client,
+    Lazy<CommandClient> client,
     DataWriter data,
     bool quiet,
     CancellationToken cancellationToken
-) : IDisposable
+) : IAsyncDisposable
 {
     /// <summary>Made at its first use: a command that asks no member needs no context and no password.</summary>
-    public NodeClient Client => client.Value;
+    public CommandClient Client => client.Value;
 
     public CommandContext Context => context;
 
@@ -238,12 +253,9 @@ internal sealed class CommandSession(
         return memory.ToArray();
     }
 
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         Progress.Clear();
-        if (client.IsValueCreated)
-        {
-            client.Value.Dispose();
-        }
+        return client.IsValueCreated ? client.Value.DisposeAsync() : ValueTask.CompletedTask;
     }
 }

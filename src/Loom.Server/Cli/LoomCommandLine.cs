@@ -1,12 +1,7 @@
 using System.CommandLine;
+using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
-using Loom.Server.Cli.Backups;
-using Loom.Server.Cli.Cluster;
-using Loom.Server.Cli.Data;
-using Loom.Server.Cli.Diagnosis;
-using Loom.Server.Cli.Import;
-using Loom.Server.Cli.Security;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Options;
@@ -19,8 +14,16 @@ namespace Loom.Server.Cli;
 /// </summary>
 internal static class LoomCommandLine
 {
-    /// <summary>What etcd's own client does for a node, and <c>loom</c> does not do again.</summary>
-    private static readonly string[] EtcdctlOnly = ["elect", "endpoint", "snapshot", "move-leader"];
+    /// <summary>etcdctl's commands that <c>loom</c> lacks under that name, and what does their work.</summary>
+    private static readonly Dictionary<string, string> OfEtcdctl = new()
+    {
+        ["endpoint"] = "use: loom status",
+        ["snapshot"] = "use: loom backup save, or: loom backup restore",
+        ["move-leader"] = "use: loom member transfer-leadership",
+        ["defrag"] = "a member frees its space by itself, after: loom compact",
+        ["elect"] = "use: loom lock, or etcdctl elect: a node speaks etcd's v3 API",
+        ["txn"] = "use etcdctl txn: a node speaks etcd's v3 API",
+    };
 
     public static async Task<int> RunAsync(
         IReadOnlyList<string> arguments,
@@ -36,7 +39,7 @@ internal static class LoomCommandLine
             return ExitCode.Ok;
         }
 
-        ParseResult parsed = root.Parse(arguments);
+        ParseResult parsed = root.Parse(WithHelpLast([.. arguments]));
         if (parsed.Action is ParseErrorAction || OptionAsArgument(parsed) is not null)
         {
             WriteUsageError(context.Error, parsed);
@@ -68,58 +71,20 @@ internal static class LoomCommandLine
             "Loom: one consistent state in several datacenters. `loom serve` runs a node; the other commands talk to one."
         );
         common.AddTo(root);
-        root.Subcommands.Add(
-            new Command("serve", "Run a node (loom serve --help lists its settings)")
-            {
-                TreatUnmatchedTokensAsErrors = false,
-            }
-        );
-        foreach (
-            Command command in (Command[])
-                [
-                    KvCommands.Put(common),
-                    KvCommands.Get(common),
-                    KvCommands.Delete(common),
-                    TxnCommand.Create(common),
-                    WatchCommand.Create(common),
-                    HistoryCommand.Create(common),
-                    DiffCommand.Create(common),
-                    LeaseCommands.Create(common),
-                    LockCommand.Create(common),
-                    JobCommands.Create(common),
-                    StatusCommand.Create(common),
-                    DoctorCommand.Create(common),
-                    DebugCommand.Create(common),
-                    MemberCommands.Create(common),
-                    ConfigCommands.Create(common),
-                    PlanCommand.Create(common),
-                    ImportCommand.Create(common),
-                    WhyCommand.Create(common),
-                    EventsCommand.Create(common),
-                    AuditCommand.Create(common, context),
-                    BackupCommands.Create(common),
-                    VerifyCommand.Create(common),
-                    RecoverCommand.Create(common),
-                    CompactCommand.Create(common),
-                    AlarmCommands.Create(common),
-                    CertsCommands.Create(common),
-                    AuthCommands.Create(common),
-                    UserCommands.Create(common),
-                    RoleCommands.Create(common),
-                    ContextCommands.Create(common, context),
-                    CompletionCommand.Create(context),
-                    VersionText.Create(common),
-                    ManualCommand.Create(context),
-                    ExplainCommand.Create(common),
-                    .. others,
-                ]
-        )
+        CommandGroup[] groups = CommandGroup.All(common, context, others);
+        foreach ((Command command, _) in groups.SelectMany(group => group.Commands))
         {
             root.Subcommands.Add(command);
         }
 
+        HelpOption help = root.Options.OfType<HelpOption>().Single();
+        help.Action = new HelpText(groups, common, (HelpAction)help.Action!);
         return root;
     }
+
+    /// <summary><c>loom help X</c> is <c>loom X --help</c>.</summary>
+    public static string[] WithHelpLast(string[] arguments) =>
+        arguments is ["help", .. var command] ? [.. command, "--help"] : arguments;
 
     /// <summary>One line with the word that was not understood, one with the nearest that would be.</summary>
     private static void WriteUsageError(TextWriter error, ParseResult parsed)
@@ -129,7 +94,7 @@ internal static class LoomCommandLine
             ?? (parsed.UnmatchedTokens.Count > 0 ? parsed.UnmatchedTokens[0] : null);
         if (unknown is null)
         {
-            bool verbMissing = command.Subcommands.Count > 0;
+            bool verbMissing = command is { Subcommands.Count: > 0, Action: null };
             string problem = verbMissing
                 ? (command is RootCommand ? "a command is missing" : $"'{command.Name}' needs a command")
                 : parsed.Errors[0].Message;
@@ -144,14 +109,14 @@ internal static class LoomCommandLine
         IEnumerable<string> known = isOption
             ? Options(parsed.CommandResult)
             : command.Subcommands.Where(c => !c.Hidden).Select(c => c.Name);
-        string? near = Spelling.Nearest(unknown.Split('=')[0], known);
+        string? near = Below(command, unknown) ?? Spelling.Nearest(unknown.Split('=')[0], known);
         string what =
             isOption ? $"unknown option {unknown}"
-            : command.Subcommands.Count > 0 ? $"unknown command '{unknown}'"
+            : command is { Subcommands.Count: > 0, Action: null } ? $"unknown command '{unknown}'"
             : $"'{unknown}' is one argument too many";
-        if (command is RootCommand && EtcdctlOnly.Contains(unknown))
+        if (command is RootCommand && OfEtcdctl.TryGetValue(unknown, out string? instead))
         {
-            ErrorText.Write(error, what, $"use etcdctl {unknown}: a node speaks etcd's v3 API");
+            ErrorText.Write(error, what, instead);
             return;
         }
 
@@ -181,6 +146,12 @@ internal static class LoomCommandLine
             )
             ?.Value;
     }
+
+    /// <summary>The user has left out the group, as in "transfer-leadership". Null: not exactly one group has that name.</summary>
+    private static string? Below(Command command, string name) =>
+        command.Subcommands.Where(group => group.Subcommands.Any(below => below.Name == name)).ToArray() is [var only]
+            ? $"{only.Name} {name}"
+            : null;
 
     private static IEnumerable<string> Options(CommandResult? result)
     {

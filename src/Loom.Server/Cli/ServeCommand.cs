@@ -13,6 +13,9 @@ namespace Loom.Server.Cli;
 /// </summary>
 internal static class ServeCommand
 {
+    public const string CheckHelp =
+        "With --check it only checks the settings and their certificates, also while the node runs.";
+
     public static async Task<int> RunAsync(
         IReadOnlyList<string> arguments,
         IDictionary environment,
@@ -39,6 +42,17 @@ internal static class ServeCommand
             }
 
             settings = ServeSettings.From(sources);
+            if (sources.CheckAsked)
+            {
+                new NodeHost(settings, open, error).Check();
+                output.WriteLine("The settings and their certificates can be used. Nothing was started.");
+                return ExitCode.Ok;
+            }
+        }
+        catch (LoomException exception)
+        {
+            ErrorText.Write(error, exception);
+            return ExitCode.Usage;
         }
         catch (ConfigurationException exception)
         {
@@ -57,6 +71,7 @@ internal static class ServeCommand
         output.WriteLine(
             "Each setting is a flag (--data-dir), a variable (LOOM_DATA_DIR, then ETCD_DATA_DIR) or a key in --config-file; the first of these wins."
         );
+        output.WriteLine(CheckHelp);
         output.WriteLine("etcd's other flags are accepted with a warning, so that unit files written for etcd start.");
         output.WriteLine();
         foreach (Setting setting in SettingTable.All.Where(s => s.Use == SettingUse.Works))

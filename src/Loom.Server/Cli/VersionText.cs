@@ -15,7 +15,7 @@ internal static class VersionText
         $"{RuntimeInformation.FrameworkDescription}, {RuntimeInformation.RuntimeIdentifier}";
 
     public static Command Create(CommandLineOptions common) =>
-        common.SetAction(new("version", "Show the version"), (_, session) =>
+        common.SetLocalAction(new("version", "Show the version"), (_, session) =>
         {
             if (session.Data.IsJson)
             {

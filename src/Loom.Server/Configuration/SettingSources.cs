@@ -29,6 +29,9 @@ internal sealed class SettingSources
 
     public bool HelpAsked { get; private set; }
 
+    /// <summary>Only a flag asks for it: a variable or a file must not keep a node from starting.</summary>
+    public bool CheckAsked { get; private set; }
+
     public bool VersionAsked { get; private set; }
 
     public static SettingSources Read(
@@ -105,6 +108,12 @@ internal sealed class SettingSources
             {
                 HelpAsked = true;
                 return;
+            }
+
+            if (argument is "--check")
+            {
+                CheckAsked = true;
+                continue;
             }
 
             if (argument is "--version" or "-version")

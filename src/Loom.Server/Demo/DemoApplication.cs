@@ -1,9 +1,5 @@
 using System.IO.Hashing;
 using System.Text;
-using Google.Protobuf;
-using Grpc.Core;
-using Loom.AspNetCore.Etcd.Protos;
-using Loom.Client.Translation;
 using Loom.Store;
 
 namespace Loom.Server.Demo;
@@ -13,26 +9,46 @@ namespace Loom.Server.Demo;
 /// transaction), saves sessions, and reads lists and documents from its local replica. <see cref="DemoWorker"/> does
 /// the jobs.
 /// </summary>
-internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, int seed)
+/// <remarks>Its client calls a local node, and one of another datacenter while the local ones are dead.</remarks>
+internal sealed class DemoApplication : IAsyncDisposable
 {
     private const int Writers = 3;
     private const int Readers = 2;
     private const int WritesPerCluster = 40;
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(8);
-    private readonly string site = balancer.Datacenter;
-    private readonly LoomJobs jobs = new(balancer.ReadAsync, DemoWorker.Queue);
+
+    private readonly DemoCluster cluster;
+    private readonly DemoLedger ledger;
+    private readonly LoomClient client;
+    private readonly LoomJobs jobs;
+    private readonly string site;
+    private readonly int seed;
     private long nextId;
+
+    public DemoApplication(DemoCluster cluster, string site, DemoLedger ledger, int seed)
+    {
+        (this.cluster, this.site, this.ledger, this.seed) = (cluster, site, ledger, seed);
+        client = new LoomClient(
+            new LoomClientOptions { Endpoints = [.. cluster.Nodes.Select(node => node.Endpoint)], Datacenter = site }
+        );
+        jobs = client.Jobs(DemoWorker.Queue);
+    }
+
+    public string Datacenter => site;
+
+    public ILoomStore Store => client;
+
+    /// <summary>The name of the node that the client calls now. Empty: it looks for one.</summary>
+    public string Server =>
+        client.Calls.Core.Servers.Server is { Url: var url }
+            ? cluster.Nodes.FirstOrDefault(node => new Uri(node.Endpoint) == url)?.Name ?? ""
+            : "";
 
     /// <summary>While set, the application asks for nothing.</summary>
     public bool Paused { get; set; }
 
     public Task RunAsync(CancellationToken token)
     {
-        List<Task> loops =
-        [
-            balancer.RunAsync(token),
-            LoopAsync(new Random(seed + 200), (_, stop) => ReadNewestAsync(stop), 3, token),
-        ];
+        List<Task> loops = [LoopAsync(new Random(seed + 200), (_, stop) => ReadNewestAsync(stop), 3, token)];
         loops.AddRange(
             Enumerable.Range(0, Writers).Select(i => LoopAsync(new Random(seed + i), WriteAsync, 12, token))
         );
@@ -41,6 +57,8 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
         );
         return Task.WhenAll(loops);
     }
+
+    public ValueTask DisposeAsync() => client.DisposeAsync();
 
     /// <summary>
     /// Step after step with a pause between, so that two cores can carry six nodes and three applications.
@@ -64,14 +82,17 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
             {
                 await step(random, token);
             }
-            catch (RpcException) when (token.IsCancellationRequested)
+            catch (OperationCanceledException) when (token.IsCancellationRequested)
             {
                 return;
             }
-            catch (RpcException)
+            catch (OutcomeUnknownException)
             {
-                await balancer.CheckAsync(token);
-                await Task.Delay(20, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                ledger.CountUnknown();
+            }
+            catch (LoomException error) when (error.IsTransient)
+            {
+                // The user has killed two datacenters. The application goes on when one is back.
             }
 
             await Task.Delay(pauseMilliseconds + random.Next(pauseMilliseconds), token)
@@ -83,37 +104,36 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
         // The first clusters give every worker something to do from the start.
         Volatile.Read(ref nextId) < Writers
         || random.Next(WritesPerCluster) == 0
-            ? CreateClusterAsync(random, token)
-            : VisitAsync(random, token);
+            ? CreateClusterAsync(random)
+            : VisitAsync(random);
 
     /// <summary>A cluster, its three tasks and their jobs appear together or not at all.</summary>
-    private Task CreateClusterAsync(Random random, CancellationToken token)
+    private Task CreateClusterAsync(Random random)
     {
         string id = $"{site}-{Interlocked.Increment(ref nextId):D6}";
         List<Operation> create =
         [
             new PutOperation(
-                Bytes("clusters/" + id).Memory,
+                Bytes("clusters/" + id),
                 DemoDocuments.Cluster(id, "tenant1", "user" + random.Next(5), random)
             ),
         ];
         for (int t = 1; t <= 3; t++)
         {
             string task = $"{id}-{t}";
-            create.Add(new PutOperation(Bytes("tasks/" + task).Memory, DemoDocuments.Task(task, id, "QUEUED", "", 0)));
-            create.Add(new NestedOperation(jobs.NewJob(Bytes(id).Memory, new JobOptions { Key = task }).Enqueue));
+            create.Add(new PutOperation(Bytes("tasks/" + task), DemoDocuments.Task(task, id, "QUEUED", "", 0)));
+            create.Add(new NestedOperation(jobs.NewJob(Bytes(id), new JobOptions { Key = task }).Enqueue));
         }
 
-        return TransactAsync(new([Conditions.Missing("clusters/" + id)], create, []), token);
+        return TransactAsync(new([Conditions.Missing("clusters/" + id)], create, []));
     }
 
     /// <summary>The session of a user is state too, so every datacenter can serve that user.</summary>
-    private Task VisitAsync(Random random, CancellationToken token)
+    private Task VisitAsync(Random random)
     {
         string user = $"{site}-user{random.Next(200)}";
         return TransactAsync(
-            new([], [new PutOperation(Bytes("sessions/" + user).Memory, DemoDocuments.Session(user, random))], []),
-            token
+            new([], [new PutOperation(Bytes("sessions/" + user), DemoDocuments.Session(user, random))], [])
         );
     }
 
@@ -122,26 +142,12 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     {
         string[] kinds = ["clusters/", "sessions/", "tasks/", "nodes/"];
         string kind = kinds[random.Next(kinds.Length)];
-        RangeResponse list = await balancer.Clients.Kv.RangeAsync(
-            new RangeRequest
-            {
-                Key = Bytes(kind + site),
-                RangeEnd = Bytes(kind + site + "~"),
-                Limit = 10,
-                KeysOnly = true,
-                Serializable = true,
-            },
-            deadline: Deadline(),
-            cancellationToken: token
-        );
+        RangeQuery page = new(KeyRange.Prefix(kind + site)) { Limit = 10, KeysOnly = true };
+        RangeResult list = await client.RangeAsync(page, ReadConsistency.Local, token);
         ledger.CountRead();
-        foreach (AspNetCore.Etcd.Protos.KeyValue pair in list.Kvs)
+        foreach (KeyValue pair in list.Pairs)
         {
-            await balancer.Clients.Kv.RangeAsync(
-                new RangeRequest { Key = pair.Key, Serializable = true },
-                deadline: Deadline(),
-                cancellationToken: token
-            );
+            await client.GetAsync(pair.Key, ReadConsistency.Local, token);
             ledger.CountRead();
         }
     }
@@ -151,47 +157,22 @@ internal sealed class DemoApplication(DemoBalancer balancer, DemoLedger ledger, 
     {
         if (ledger.Newest is { } write)
         {
-            RangeResponse read = await balancer.Clients.Kv.RangeAsync(
-                new RangeRequest { Key = Bytes(write.Key), KeysOnly = true },
-                deadline: Deadline(),
-                cancellationToken: token
-            );
-            ledger.CheckRead(write, read.Kvs.FirstOrDefault()?.ModRevision ?? 0);
+            KeyValue? read = await client.GetAsync(Bytes(write.Key), ReadConsistency.Linearizable, token);
+            ledger.CheckRead(write, read?.ModRevision.Number ?? 0);
         }
     }
 
-    private async Task TransactAsync(Transaction transaction, CancellationToken token)
+    /// <summary>It is not cancelled with the demo's traffic: the last writes get their responses too.</summary>
+    private async Task TransactAsync(Transaction transaction)
     {
-        try
+        TransactionResult result = await client.TransactAsync(transaction);
+        if (result.Succeeded)
         {
-            // Not cancelled with the demo's traffic: the last writes get their responses too.
-            TxnResponse response = await balancer.Clients.Kv.TxnAsync(
-                ClientTranslation.Request(transaction),
-                deadline: Deadline(),
-                cancellationToken: CancellationToken.None
-            );
-            if (response.Succeeded)
-            {
-                ledger.Acknowledge([.. Writes(transaction, response.Header.Revision)]);
-            }
-        }
-        catch (RpcException e)
-            when (e.StatusCode
-                    is StatusCode.Unavailable
-                        or StatusCode.DeadlineExceeded
-                        or StatusCode.Cancelled
-                        or StatusCode.Unknown
-                        or StatusCode.Internal
-            )
-        {
-            ledger.CountUnknown();
-            await balancer.CheckAsync(token);
+            ledger.Acknowledge([.. Writes(transaction, result.Revision.Number)]);
         }
     }
 
-    private static DateTime Deadline() => DateTime.UtcNow + CallLimit;
-
-    private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
+    private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     /// <summary>The keys of the jobs count too: each id is new, so each nested transaction has put them.</summary>
     private static IEnumerable<AcknowledgedWrite> Writes(Transaction transaction, long revision) =>

@@ -1,8 +1,8 @@
 using System.IO.Hashing;
-using Google.Protobuf;
-using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Store;
+using static Loom.AspNetCore.Etcd.Protos.Maintenance;
 
 namespace Loom.Server.Demo;
 
@@ -25,7 +25,7 @@ internal sealed record AuditResult(
 
 /// <summary>
 /// Reads every acknowledged write back from every replica, at the revision that its response named, and compares the
-/// state hash of all replicas at one revision. Reads are local to each replica (serializable), after it has caught up:
+/// state hash of all replicas at one revision. Reads are local to each replica, after it has caught up:
 /// a quorum must not respond in its place.
 /// </summary>
 internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
@@ -70,7 +70,9 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         DateTime until = DateTime.UtcNow.AddSeconds(30);
         while (true)
         {
-            ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Nodes.Select(n => cluster.StatusAsync(n, token)));
+            ClusterStatusResponse?[] all = await Task.WhenAll(
+                cluster.Nodes.Select(n => DemoCluster.StatusAsync(n, token))
+            );
             target = Math.Max(target, all.Max(s => s?.Revision ?? 0));
             if (all.All(s => s is not null && s.Revision >= target))
             {
@@ -96,7 +98,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         }
     }
 
-    private async Task<HashSet<long>> ReadBackAsync(
+    private static async Task<HashSet<long>> ReadBackAsync(
         DemoNode node,
         IReadOnlyList<AcknowledgedWrite> writes,
         List<string> findings,
@@ -106,22 +108,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         HashSet<long> lost = [];
         foreach (AcknowledgedWrite[] chunk in writes.Chunk(ReadsPerCall))
         {
-            TxnRequest reads = new();
-            foreach (AcknowledgedWrite write in chunk)
-            {
-                reads.Success.Add(
-                    new RequestOp
-                    {
-                        RequestRange = new RangeRequest
-                        {
-                            Key = ByteString.CopyFromUtf8(write.Key),
-                            Revision = write.Revision,
-                            Serializable = true,
-                        },
-                    }
-                );
-            }
-
+            Transaction reads = new([], [.. chunk.Select(ReadOf)], []);
             if (await ReadAsync(node, reads, findings, token) is not { } response)
             {
                 // It is said once, and nothing that was acknowledged was found there.
@@ -131,7 +118,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
 
             for (int i = 0; i < chunk.Length; i++)
             {
-                if (!IsThere(chunk[i], response.Responses[i].ResponseRange))
+                if (!IsThere(chunk[i], response.Results[i]))
                 {
                     lost.Add(chunk[i].Revision);
                     findings.Add($"{node.Name} lacks {chunk[i].Key} of revision {chunk[i].Revision}");
@@ -142,50 +129,54 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         return lost;
     }
 
-    private static bool IsThere(AcknowledgedWrite write, RangeResponse found) =>
-        found.Kvs.Count == 1
-        && found.Kvs[0].ModRevision == write.Revision
-        && XxHash3.HashToUInt64(found.Kvs[0].Value.Span) == write.ValueHash;
+    private static RangeOperation ReadOf(AcknowledgedWrite write) =>
+        new(new RangeQuery(KeyRange.Single(write.Key)) { Revision = new Revision(write.Revision) });
 
-    private async Task<TxnResponse?> ReadAsync(
+    private static bool IsThere(AcknowledgedWrite write, OperationResult found) =>
+        found is RangeResult { Pairs: [var pair] }
+        && pair.ModRevision.Number == write.Revision
+        && XxHash3.HashToUInt64(pair.Value.Span) == write.ValueHash;
+
+    private static async Task<TransactionResult?> ReadAsync(
         DemoNode node,
-        TxnRequest reads,
+        Transaction reads,
         List<string> findings,
         CancellationToken token
     )
     {
         try
         {
-            return await cluster
-                .Endpoints.Of(node)
-                .Kv.TxnAsync(reads, deadline: DateTime.UtcNow.AddSeconds(20), cancellationToken: token);
+            return await node.Client.TransactAsync(reads, ReadConsistency.Local, token);
         }
-        catch (RpcException e) when (e.StatusCode != StatusCode.Cancelled)
+        catch (LoomException e)
         {
-            findings.Add($"{node.Name} did not respond to the audit: {e.Status.Detail}");
+            findings.Add($"{node.Name} did not respond to the audit: {e.Message}");
             return null;
         }
     }
 
-    private async Task<uint> HashAsync(DemoNode node, long revision, List<string> findings, CancellationToken token)
+    private static async Task<uint> HashAsync(
+        DemoNode node,
+        long revision,
+        List<string> findings,
+        CancellationToken token
+    )
     {
         try
         {
+            HashKVRequest request = new() { Revision = revision };
             return (
-                await cluster
-                    .Endpoints.Of(node)
-                    .Maintenance.HashKVAsync(
-                        new HashKVRequest { Revision = revision },
-                        deadline: DateTime.UtcNow.AddSeconds(20),
-                        cancellationToken: token
-                    )
+                await node.CallAsync(
+                    (invoker, options) => new MaintenanceClient(invoker).HashKVAsync(request, options),
+                    token
+                )
             ).Hash;
         }
-        catch (RpcException e) when (e.StatusCode != StatusCode.Cancelled)
+        catch (LoomException e)
         {
             lock (findings)
             {
-                findings.Add($"{node.Name} did not hash its state: {e.Status.Detail}");
+                findings.Add($"{node.Name} did not hash its state: {e.Message}");
             }
 
             return 0;

@@ -2,9 +2,9 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
@@ -18,11 +18,8 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
     public static readonly IReadOnlyList<string> Datacenters = ["east", "west", "south"];
     private const int DefaultBasePort = 23790;
     private const string DirectoryPrefix = "loom-demo-";
-    private readonly DemoEndpoints endpoints = new DemoEndpoints(nodes);
 
     public IReadOnlyList<DemoNode> Nodes { get; } = nodes;
-
-    public DemoEndpoints Endpoints => endpoints;
 
     public static DemoCluster Create(DemoOptions options)
     {
@@ -81,10 +78,7 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
     public bool IsUp(string datacenter) => In(datacenter).All(n => n.IsRunning);
 
     /// <summary>What a node says of itself and its cluster, or null when it does not respond.</summary>
-    public Task<ClusterStatusResponse?> StatusAsync(DemoNode node, CancellationToken token) =>
-        StatusAsync(node, TimeSpan.FromSeconds(1), token);
-
-    public async Task<ClusterStatusResponse?> StatusAsync(DemoNode node, TimeSpan timeout, CancellationToken token)
+    public static async Task<ClusterStatusResponse?> StatusAsync(DemoNode node, CancellationToken token)
     {
         if (!node.IsRunning)
         {
@@ -93,15 +87,13 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
 
         try
         {
-            return await endpoints
-                .Of(node)
-                .Status.StatusAsync(
-                    new ClusterStatusRequest(),
-                    deadline: DateTime.UtcNow + timeout,
-                    cancellationToken: token
-                );
+            return await node.CallAsync(
+                (invoker, options) => new Cluster.ClusterClient(invoker).StatusAsync(new(), options),
+                token,
+                TimeSpan.FromSeconds(1)
+            );
         }
-        catch (RpcException)
+        catch (LoomException)
         {
             return null;
         }
@@ -145,20 +137,18 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
         }
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
-        endpoints.Dispose();
         foreach (DemoNode node in Nodes)
         {
             node.Dispose();
+            await node.Client.DisposeAsync();
         }
 
         if (Directory.Exists(directory))
         {
             Directory.Delete(directory, recursive: true);
         }
-
-        return default;
     }
 
     private IEnumerable<DemoNode> In(string datacenter) => Nodes.Where(n => n.Datacenter == datacenter);

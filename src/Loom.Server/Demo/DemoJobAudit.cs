@@ -20,14 +20,14 @@ internal sealed record JobAuditResult(
 }
 
 /// <summary>Waits until the workers have nothing left to do. Then each task must be done, with each write made once.</summary>
-internal sealed class DemoJobAudit(TransactionRunner run)
+internal sealed class DemoJobAudit(ILoomStore store)
 {
     private const int PageSize = 2_000;
 
     // Counted from the last job that ended.
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private readonly LoomJobs queue = new(run, DemoWorker.Queue);
+    private readonly LoomJobs queue = new(store, DemoWorker.Queue);
 
     public async Task<JobAuditResult> RunAsync(CancellationToken token)
     {
@@ -74,8 +74,8 @@ internal sealed class DemoJobAudit(TransactionRunner run)
         KeyRange rest = KeyRange.Prefix(prefix);
         while (true)
         {
-            RangeOperation read = new(new RangeQuery(rest) { KeysOnly = true, Limit = PageSize });
-            RangeResult page = (RangeResult)(await run(new([], [read], []), token)).Results[0];
+            RangeQuery read = new(rest) { KeysOnly = true, Limit = PageSize };
+            RangeResult page = await store.RangeAsync(read, ReadConsistency.Linearizable, token);
             versions.AddRange(page.Pairs.Select(pair => pair.Version));
             if (!page.More)
             {

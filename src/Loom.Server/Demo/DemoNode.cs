@@ -1,5 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
+using Grpc.Core;
+using Loom.Client.Calls;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
@@ -31,6 +34,17 @@ internal sealed class DemoNode(
 
     public string Endpoint => $"http://127.0.0.1:{clientPort}";
 
+    /// <summary>Calls this node, and no other. It waits while the node is down.</summary>
+    public LoomClient Client { get; } =
+        new(
+            new LoomClientOptions
+            {
+                Endpoints = [$"127.0.0.1:{clientPort}"],
+                FollowMembers = false,
+                RequestTimeout = TimeSpan.FromSeconds(30),
+            }
+        );
+
     public string PeerUrl => $"http://127.0.0.1:{peerPort}";
 
     /// <summary>How this member is written in --initial-cluster.</summary>
@@ -46,6 +60,14 @@ internal sealed class DemoNode(
             }
         }
     }
+
+    /// <summary>An operator's RPC at this node. It is repeated until the time is over, so it must be safe to repeat.</summary>
+    /// <exception cref="LoomException">It has failed.</exception>
+    public ValueTask<T> CallAsync<T>(
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc,
+        CancellationToken token,
+        TimeSpan? timeout = null
+    ) => Client.Calls.CallAsync(CallKind.Read, (server, options) => rpc(server.Invoker, options), timeout, token);
 
     public void Start(string initialCluster, string? peerDelay)
     {

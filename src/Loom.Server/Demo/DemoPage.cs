@@ -1,7 +1,7 @@
-using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
@@ -42,9 +42,9 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
         return node.Datacenter;
     }
 
-    private async Task HandOverAsync(DemoNode from, CancellationToken token)
+    private static async Task HandOverAsync(DemoNode from, CancellationToken token)
     {
-        ClusterStatusResponse? status = await cluster.StatusAsync(from, token);
+        ClusterStatusResponse? status = await DemoCluster.StatusAsync(from, token);
         ClusterMember? next = status?.Members.FirstOrDefault(member =>
             member is { Role: "voter", Missing: false } && member.Datacenter != from.Datacenter
         );
@@ -55,15 +55,14 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
 
         try
         {
-            await cluster
-                .Endpoints.Of(from)
-                .Maintenance.MoveLeaderAsync(
-                    new MoveLeaderRequest { TargetID = next.Id },
-                    deadline: DateTime.UtcNow.AddSeconds(5),
-                    cancellationToken: token
-                );
+            await from.CallAsync(
+                (invoker, options) =>
+                    new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next.Id }, options),
+                token,
+                TimeSpan.FromSeconds(5)
+            );
         }
-        catch (RpcException)
+        catch (LoomException)
         {
             // The caller looks again who leads.
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
+using Loom.Store;
 using Spectre.Console;
 
 namespace Loom.Server.Demo;
@@ -32,7 +33,7 @@ internal static class DemoProgram
             bool live = !options.Json && !Console.IsOutputRedirected && !Console.IsInputRedirected;
             DemoResult result = live
                 ? await RunLiveAsync(options, cluster, stop.Token)
-                : await new DemoRun(options, cluster, new PlainView(narration)).RunAsync(stop.Token);
+                : await RunPlainAsync(options, cluster, narration, stop.Token);
             Print(options, result, narration);
             if (options.Keep)
             {
@@ -46,7 +47,7 @@ internal static class DemoProgram
             narration.WriteLine("interrupted: processes and files are removed; nothing was audited");
             return Interrupted;
         }
-        catch (DemoException problem)
+        catch (Exception problem) when (problem is DemoException or LoomException)
         {
             Console.Error.WriteLine("error: " + problem.Message);
             return 1;
@@ -57,6 +58,17 @@ internal static class DemoProgram
     {
         context.Cancel = true; // The process ends by returning from Main, after the clean-up.
         stop.Cancel();
+    }
+
+    private static async Task<DemoResult> RunPlainAsync(
+        DemoOptions options,
+        DemoCluster cluster,
+        TextWriter narration,
+        CancellationToken token
+    )
+    {
+        await using DemoRun run = new(options, cluster, new PlainView(narration));
+        return await run.RunAsync(token);
     }
 
     private static async Task<DemoResult> RunLiveAsync(
@@ -71,7 +83,7 @@ internal static class DemoProgram
             .AutoClear(false)
             .StartAsync(async context =>
             {
-                DemoRun run = new(options, cluster, new LiveView(context));
+                await using DemoRun run = new(options, cluster, new LiveView(context));
                 Task<DemoResult> running = run.RunAsync(token);
                 while (!running.IsCompleted)
                 {

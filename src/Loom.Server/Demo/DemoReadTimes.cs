@@ -1,8 +1,6 @@
 using System.Diagnostics;
-using Google.Protobuf;
-using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Store;
 
 namespace Loom.Server.Demo;
 
@@ -28,30 +26,21 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
 
         DemoNode[] voters = [.. cluster.Nodes.Where(node => !node.IsStandby)];
         double[] without = await Task.WhenAll(voters.Select(node => MedianAsync(node, token)));
-        await RetryAsync(() => TurnLeasesOnAsync(voters[0], token), token);
+        ChangeSettingRequest on = new() { Name = "read-leases", Value = "on" };
+        await voters[0]
+            .CallAsync((invoker, options) => new Cluster.ClusterClient(invoker).ChangeSettingAsync(on, options), token);
         double[] with = await Task.WhenAll(voters.Select(node => MedianAsync(node, token)));
         return [.. voters.Select((node, i) => new ReadTime(node.Datacenter, without[i], with[i]))];
     }
 
-    private Task<ChangeSettingResponse> TurnLeasesOnAsync(DemoNode node, CancellationToken token) =>
-        cluster
-            .Endpoints.Of(node)
-            .Status.ChangeSettingAsync(
-                new ChangeSettingRequest { Name = "read-leases", Value = "on" },
-                cancellationToken: token
-            )
-            .ResponseAsync;
-
-    private async Task<double> MedianAsync(DemoNode node, CancellationToken token)
+    private static async Task<double> MedianAsync(DemoNode node, CancellationToken token)
     {
-        KV.KVClient client = cluster.Endpoints.Of(node).Kv;
-        RangeRequest read = new() { Key = ByteString.CopyFromUtf8("greeting") };
         List<double> times = [];
         long began = Stopwatch.GetTimestamp();
         while (times.Count == 0 || Stopwatch.GetElapsedTime(began) < WarmUp + Counted)
         {
             long sent = Stopwatch.GetTimestamp();
-            await RetryAsync(() => client.RangeAsync(read, cancellationToken: token).ResponseAsync, token);
+            await node.Client.RangeAsync(KeyRange.Single("greeting"), ReadConsistency.Linearizable, token);
             if (Stopwatch.GetElapsedTime(began, sent) > WarmUp)
             {
                 times.Add(Stopwatch.GetElapsedTime(sent).TotalMilliseconds);
@@ -59,27 +48,5 @@ internal sealed class DemoReadTimes(DemoCluster cluster, IDemoView view)
         }
 
         return times.Order().ElementAt(times.Count / 2);
-    }
-
-    /// <summary>A new cluster may still elect a leader, or write its first settings.</summary>
-    private static async Task RetryAsync(Func<Task> call, CancellationToken token)
-    {
-        long began = Stopwatch.GetTimestamp();
-        while (true)
-        {
-            try
-            {
-                await call();
-                return;
-            }
-            catch (RpcException exception)
-            {
-                await Task.Delay(100, token);
-                if (Stopwatch.GetElapsedTime(began).TotalSeconds > 30)
-                {
-                    throw new DemoException($"the new cluster served no call for 30 s: {exception.Status.Detail}");
-                }
-            }
-        }
     }
 }

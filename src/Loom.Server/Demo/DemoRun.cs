@@ -9,7 +9,7 @@ namespace Loom.Server.Demo;
 /// the leader's datacenter is killed; after two thirds it comes back. At the end traffic stops, every datacenter is
 /// revived, all jobs must end, and the audit holds the replicas to what was acknowledged.
 /// </summary>
-internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoView view)
+internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoView view) : IAsyncDisposable
 {
     private const int FrozenSeconds = 5;
 
@@ -18,7 +18,6 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 
     private readonly DemoLedger ledger = new();
     private readonly List<DemoApplication> applications = [];
-    private readonly List<DemoBalancer> balancers = [];
     private readonly Stopwatch clock = new();
     private string phase = "starting";
     private string pageUrl = "";
@@ -47,10 +46,8 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
         clock.Start();
         foreach (string datacenter in DemoCluster.Datacenters)
         {
-            DemoBalancer balancer = new(cluster, datacenter);
-            balancers.Add(balancer);
             applications.Add(
-                new DemoApplication(balancer, ledger, seed: datacenter.Length * 1000 + applications.Count)
+                new DemoApplication(cluster, datacenter, ledger, seed: datacenter.Length * 1000 + applications.Count)
             );
         }
 
@@ -62,7 +59,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
 
         await StopTrafficAsync(traffic, working);
         phase = "finishing jobs";
-        JobAuditResult jobs = await new DemoJobAudit(balancers[0].ReadAsync).RunAsync(token);
+        JobAuditResult jobs = await new DemoJobAudit(applications[0].Store).RunAsync(token);
         AuditResult audit = await AuditAsync(token);
         await picture.CancelAsync();
         await showing;
@@ -77,6 +74,14 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             readTimes,
             ledger.LinearizableReads
         );
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (DemoApplication application in applications)
+        {
+            await application.DisposeAsync();
+        }
     }
 
     /// <summary>A key was pressed.</summary>
@@ -126,7 +131,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
     /// <summary>A standby that runs a job, outside of the datacenter that will be killed. Windows has no such signal.</summary>
     private async Task FreezeAWorkerAsync(TimeSpan latest, CancellationToken token)
     {
-        LoomJobs queue = new(balancers[0].ReadAsync, DemoWorker.Queue);
+        LoomJobs queue = new(applications[0].Store, DemoWorker.Queue);
         while (clock.Elapsed < latest && !quit && !OperatingSystem.IsWindows())
         {
             string doomed = await cluster.LeaderDatacenterAsync(token);
@@ -219,7 +224,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             ClusterStatusResponse?[] all;
             try
             {
-                all = await Task.WhenAll(cluster.Nodes.Select(n => cluster.StatusAsync(n, token)));
+                all = await Task.WhenAll(cluster.Nodes.Select(n => DemoCluster.StatusAsync(n, token)));
             }
             catch (OperationCanceledException)
             {
@@ -248,7 +253,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
                             new NodeView(n.Name, n.Datacenter, n.IsStandby, n.IsRunning, s)
                         ),
                     ],
-                    Applications = balancers.ToDictionary(b => b.Datacenter, b => b.Current.Name),
+                    Applications = applications.ToDictionary(a => a.Datacenter, a => a.Server),
                     Acknowledged = ledger.Acknowledged,
                     Unknown = ledger.Unknown,
                     WritesPerSecond = writeRate,

@@ -3,6 +3,7 @@ using Loom.Server.Certificates;
 using Loom.Server.Configuration;
 using Loom.Store;
 using Loom.Store.Options;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Hosting;
 
@@ -56,6 +57,21 @@ internal static class NodeCertificates
         }
 
         _ = Open(options, loggers.CreateLogger("Loom.Server.Tls"), say);
+    }
+
+    /// <summary>Reads the files that the settings name, and makes none.</summary>
+    /// <exception cref="ConfigurationException">A file cannot be used.</exception>
+    public static void CheckFiles(ServeSettings settings, Action<string> say)
+    {
+        TlsOptions?[] given =
+        [
+            settings.ClientAutoTls ? null : settings.ClientTls,
+            settings.PeerAutoTls ? null : settings.Store.PeerTls,
+        ];
+        foreach (TlsOptions options in given.OfType<TlsOptions>())
+        {
+            _ = Open(options, NullLogger.Instance, say);
+        }
     }
 
     private static TlsFiles Open(TlsOptions options, ILogger log, Action<string> say)

@@ -118,6 +118,23 @@ internal sealed class NodeHost
         }
     }
 
+    /// <summary>
+    /// What a start checks before it opens anything. It takes no port and no directory, so the node may run meanwhile.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A setting or a certificate cannot be used.</exception>
+    /// <exception cref="LoomException">The options of the store cannot be used.</exception>
+    public void Check()
+    {
+        foreach (string warning in settings.Warnings)
+        {
+            Print("warning: " + warning);
+        }
+
+        RefuseToFormWhatExists();
+        NodeCertificates.CheckFiles(settings, Print);
+        LoomStoreFactory.Check(settings.Store);
+    }
+
     private static void WaitForEndOfInput(Action stop)
     {
         byte[] ignored = new byte[256];

@@ -376,7 +376,7 @@ internal sealed class MaintenanceLoop : IAsyncDisposable
         {
             log.LogCritical(
                 StoreEvents.NoMajorityAgrees,
-                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: loom member hash. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm",
+                "The members' data differs at entry {Index}, and no majority agrees: the alarm CORRUPT stops all writes. Compare the members with: loom doctor --hashes. One at a time, delete the data directory of a wrong member and start it again. Then: loom alarm disarm",
                 raft.StatesDifferAt
             );
         }

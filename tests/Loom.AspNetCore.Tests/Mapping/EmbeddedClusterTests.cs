@@ -77,7 +77,7 @@ internal sealed class EmbeddedClusterTests
 
         string file = Path.Combine(members[1].Folder, "backup");
         await members[1].LoomAsync("backup", "save", file);
-        Assert.That((await CommandRun.OfAsync("verify", file)).Code, Is.Zero);
+        Assert.That((await CommandRun.OfAsync("backup", "test", file)).Code, Is.Zero);
     }
 
     /// <summary>etcdctl 3.4 sends an address with its scheme as the authority, which Kestrel refuses by itself.</summary>

@@ -66,7 +66,7 @@ public sealed class S3BackupTests
             await RunAsync(0, "backup", "test", Url("restore"), "--backup-key-file", KeyFile),
             Does.Contain(name)
         );
-        Assert.That(await RunAsync(1, "verify", url), Does.Contain("is encrypted with the key"));
+        Assert.That(await RunAsync(1, "backup", "test", url), Does.Contain("is encrypted with the key"));
         Assert.That(
             await RunAsync(1, "backup", "restore", Url("restore/none"), "--data-dir", root + "/none"),
             Does.Contain("no such object")

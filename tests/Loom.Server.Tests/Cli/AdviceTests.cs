@@ -112,7 +112,7 @@ internal sealed class AdviceTests
             "it says so once"
         );
         Assert.That(
-            await Advice.FollowAsync(refused, "loom member hash", node.Endpoint),
+            await Advice.FollowAsync(refused, "loom doctor --hashes", node.Endpoint),
             Does.Match("^[^\t]+\t2\t-?[0-9]+\t[0-9a-f]{8}\n$")
         );
         await Advice.FollowAsync(refused, "loom alarm disarm", node.Endpoint);

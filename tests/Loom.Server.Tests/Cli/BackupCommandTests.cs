@@ -48,7 +48,7 @@ internal sealed class BackupCommandTests
                 )
             )
         );
-        Assert.That(await CommandRun.OfAsync("verify", file), Is.EqualTo(run));
+        Assert.That(await CommandRun.OfAsync("backup", "test", file, "-q"), Is.EqualTo(run));
         Assert.That(Names(), Is.EqualTo((string[])["backup"]));
     }
 
@@ -130,7 +130,11 @@ internal sealed class BackupCommandTests
     public async Task A_damaged_file_is_found_and_json_has_the_figures()
     {
         await BackUpAsync();
-        using (JsonDocument json = JsonDocument.Parse((await CommandRun.OfAsync("verify", file, "-o", "json")).Output))
+        using (
+            JsonDocument json = JsonDocument.Parse(
+                (await CommandRun.OfAsync("backup", "test", file, "-o", "json")).Output
+            )
+        )
         {
             Assert.That(json.RootElement.GetProperty("revision").GetInt64(), Is.EqualTo(3));
             Assert.That(json.RootElement.GetProperty("hash").GetString(), Has.Length.EqualTo(64));
@@ -139,7 +143,7 @@ internal sealed class BackupCommandTests
         byte[] bytes = await File.ReadAllBytesAsync(file);
         bytes[bytes.Length / 2] ^= 4;
         await File.WriteAllBytesAsync(file, bytes);
-        CommandRun run = await CommandRun.OfAsync("verify", file);
+        CommandRun run = await CommandRun.OfAsync("backup", "test", file);
         Assert.That(run.Code, Is.EqualTo(1));
         Assert.That(run.Error, Does.Match($"^error LOOM1020: {file}: The backup is damaged at offset [0-9]+: "));
     }

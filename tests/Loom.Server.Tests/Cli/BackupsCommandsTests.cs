@@ -52,7 +52,6 @@ internal sealed class BackupsCommandsTests
         );
 
         Assert.That(saved.Output, Does.Contain($"key id\t{id}\n"), saved.Error);
-        Assert.That(await CommandRun.OfAsync("verify", Backup, "--backup-key-file", Key), Is.EqualTo(saved));
         Assert.That(
             await CommandRun.OfAsync("backup", "test", root, "--backup-key-file", Key, "-q"),
             Is.EqualTo(saved)

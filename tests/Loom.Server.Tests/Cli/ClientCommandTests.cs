@@ -113,20 +113,6 @@ internal sealed class ClientCommandTests
     }
 
     [Test]
-    public async Task A_compare_that_fails_is_exit_code_4()
-    {
-        const string Text = "create(k) = 0\n\nput k 1\nget k\n\nget k\n";
-        Assert.That(await RunAsync(["txn"], Text), Is.EqualTo((0, "SUCCESS\nOK\nk\t1\n", "")));
-        Assert.That(await RunAsync(["txn"], Text), Is.EqualTo((4, "FAILURE\nk\t1\n", "")));
-        Assert.That(
-            (await RunAsync(["txn", "-o", "json"], Text)).Output,
-            Does.StartWith(
-                "{\"format\":1,\"revision\":2,\"succeeded\":false,\"responses\":[{\"operation\":\"get\",\"count\":1,\"more\":false,\"kvs\":[{\"key\":\"k\",\"value\":\"1\","
-            )
-        );
-    }
-
-    [Test]
     public async Task A_misspelt_variable_does_not_send_a_write_elsewhere()
     {
         CommandRun wrong = await CommandRun.OfAsync(

@@ -40,7 +40,7 @@ internal sealed class ClusterAdviceTests
         );
         cluster.Start(1);
         await PutAsync();
-        CommandRun compared = await LoomAsync("member", "hash");
+        CommandRun compared = await LoomAsync("doctor", "--hashes");
         Assert.That(compared.Code, Is.EqualTo(ExitCode.Warning), compared.Output);
         Assert.That(compared.Output, Does.Match($"{ServedCluster.Name(2)}.*cannot be reached"));
 
@@ -48,7 +48,7 @@ internal sealed class ClusterAdviceTests
         Assert.That(
             Advice.Of(1024),
             Does.Contain("One at a time, delete the data directory of a wrong member and start it again")
-                .And.Contain("loom member hash")
+                .And.Contain("loom doctor --hashes")
         );
         cluster.Start(2);
         await cluster.ReadyAsync();
@@ -74,7 +74,7 @@ internal sealed class ClusterAdviceTests
             .Run("etcdctl", ["--endpoints", cluster.Endpoint(0), "endpoint", "hashkv", "--cluster"])
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.That(hashes.Select(line => line.Split(", ")[1]).Distinct().Count(), Is.EqualTo(1));
-        await Wait.UntilAsync(() => LoomAsync("member", "hash"), run => run.Code == 0, run => run.Output);
+        await Wait.UntilAsync(() => LoomAsync("doctor", "--hashes"), run => run.Code == 0, run => run.Output);
         await Advice.FollowAsync(Advice.Of(1024), "loom alarm disarm", cluster.Endpoint(0));
         await PutAsync();
 

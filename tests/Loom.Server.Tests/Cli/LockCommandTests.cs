@@ -212,13 +212,35 @@ internal sealed class LockCommandTests : WithNode
         Assert.That(node.Store.Status.Keys, Is.Zero);
     }
 
+    [Test]
+    public async Task The_list_has_each_lock_with_its_holder_and_takes_none()
+    {
+        Assert.That(await LoomAsync("lock list"), Is.EqualTo(new CommandRun(0, "", "No lock is held.\n")));
+        LoomLock deploy = new(Node.Store, "team/deploy", new() { TimeToLive = TimeSpan.FromMinutes(10) });
+        await using LockHandle holder = await deploy.AcquireAsync();
+        using CancellationTokenSource stop = new();
+        Task waiter = deploy.AcquireAsync(stop.Token).AsTask();
+        await Node.Store.PutAsync("no/claim"u8.ToArray(), default, holder.Lease);
+
+        CommandRun list = await Wait.UntilAsync(
+            () => LoomAsync("lock list"),
+            run => run.Output.EndsWith("\t1\n", StringComparison.Ordinal),
+            run => run.Output
+        );
+        Assert.That(
+            list.Output,
+            Does.Match($"^team/deploy\t{holder.Lease:x16}\t{holder.Token.Revision.Number}\t\\d+\t1\n$")
+        );
+        await stop.CancelAsync();
+        await waiter.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     [TestCase(0.69, false)]
     [TestCase(0.7, true)]
     public async Task The_lock_counts_as_lost_well_before_its_lease_ends(double used, bool isLost)
     {
-        Task never = new TaskCompletionSource().Task;
         Assert.That(
-            await new LockHold(() => used, never, never).WaitAsync(Task.CompletedTask) is not null,
+            await new LockHold(() => used, () => null).WaitAsync(Task.CompletedTask) is not null,
             Is.EqualTo(isLost)
         );
     }
@@ -228,7 +250,6 @@ internal sealed class LockCommandTests : WithNode
     [Category(Tier.Slow)]
     public async Task Close_to_the_end_of_the_lease_the_command_is_no_longer_asked(double used, int code)
     {
-        Task never = new TaskCompletionSource().Task;
         CommandContext context = new()
         {
             Input = Stream.Null,
@@ -239,7 +260,7 @@ internal sealed class LockCommandTests : WithNode
         using ProcessFamily family = new(context, "");
         using ChildProcess child = ChildProcess.Start(Executable.Find(["sleep", "600"]), [], null, context);
         family.Begin(child);
-        await new LockHold(() => used, never, never).StopAsync(family);
+        await new LockHold(() => used, () => null).StopAsync(family);
         Assert.That(await child.Exited.WaitAsync(TimeSpan.FromMinutes(1)), Is.EqualTo(code));
     }
 

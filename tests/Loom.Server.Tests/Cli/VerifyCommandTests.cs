@@ -72,7 +72,7 @@ internal sealed class VerifyCommandTests
             Is.EqualTo(
                 (
                     1,
-                    $"error: there is no file or directory {nothing}\nhint: name a backup, or the --data-dir of a member\n"
+                    $"error: there is no directory {nothing}\nhint: name the --data-dir of a member; to check a backup, run: loom backup test FILE\n"
                 )
             )
         );

@@ -43,7 +43,6 @@ internal sealed class BackupUrlTests
             ["backup", "test", url],
             ["backup", "save", url],
             ["backup", "restore", url],
-            ["verify", url],
         ];
         foreach (string[] command in commands)
         {

@@ -29,9 +29,7 @@ internal sealed class DemoJobAuditTests
             await store.PutAsync(Encoding.UTF8.GetBytes(key), default);
         }
 
-        JobAuditResult found = await new DemoJobAudit((t, token) => store.TransactAsync(t, null, token)).RunAsync(
-            default
-        );
+        JobAuditResult found = await new DemoJobAudit(store).RunAsync(default);
         Assert.That(found, Is.EqualTo(new JobAuditResult(1, unfinished, 0, 0, wrong)));
         Assert.That(found.Passed, Is.EqualTo(extra.Length == 0));
     }

@@ -23,7 +23,7 @@ internal static class BackupCommands
     {
         Argument<string> folder = new("directory") { Description = "the folder of the backups, or s3://BUCKET/PREFIX" };
         Command command = new("list", "List the backups in a folder, oldest first; needs no key") { folder };
-        return common.SetAction(command, async (parsed, session) =>
+        return common.SetLocalAction(command, async (parsed, session) =>
         {
             IReadOnlyList<LoomBackupFile> files = await LocalFiles.RunAsync(() =>
                 LoomBackup.List(BackupPlace.OfMany(NotEmpty(parsed, folder)), session.CancellationToken)
@@ -46,7 +46,7 @@ internal static class BackupCommands
         };
         Command command = new("test", "Restore a backup in memory as a test; exit code 1 if it fails") { path };
         BackupKeyOption key = new(command);
-        return common.SetAction(command, async (parsed, session) =>
+        return common.SetLocalAction(command, async (parsed, session) =>
         {
             string name = await LocalFiles.RunAsync(() =>
                 BackupPlace.Newest(NotEmpty(parsed, path), session.CancellationToken)
@@ -69,7 +69,7 @@ internal static class BackupCommands
             Description = "add a new key to FILE; its older keys stay, and decrypt the older backups",
         };
         Command command = new("key", "Make a file with a key that encrypts backups") { file, rotate };
-        return common.SetAction(command, async (parsed, session) =>
+        return common.SetLocalAction(command, async (parsed, session) =>
         {
             string path = NotEmpty(parsed, file);
             LoomBackupKeys keys = await LocalFiles.RunAsync(() =>

@@ -57,7 +57,7 @@ internal sealed class RecoverCommand
         command.Arguments.Add(recover.sources);
         recover.member.AddTo(command);
         command.AddOptions(recover.lost, recover.backup, recover.bump, recover.acceptRisk, recover.dryRun);
-        return common.SetAction(command, recover.RunAsync);
+        return common.SetLocalAction(command, recover.RunAsync);
     }
 
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)

@@ -40,7 +40,7 @@ internal static class RestoreCommand
         member.AddTo(command);
         BackupKeyOption key = new(command);
         command.AddOptions(bump, compacted, dryRun);
-        return common.SetAction(command, async (parsed, session) =>
+        return common.SetLocalAction(command, async (parsed, session) =>
         {
             LoomOptions options = member.Read(parsed);
             options.BackupKeyFile = key.Path(parsed, session) ?? "";

@@ -1,7 +1,6 @@
-using Google.Protobuf;
-using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft.Platform;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store;
@@ -18,7 +17,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
     /// <summary>A member ends a stream that is not read for its response timeout, a minute by default.</summary>
     private const int LongPauseMilliseconds = 30_000;
 
-    private AsyncServerStreamingCall<SnapshotResponse>? call;
+    private ResponseStream<SnapshotResponse>? call;
     private ReadOnlyMemory<byte> blob;
     private long received;
     private long lastRead;
@@ -70,12 +69,12 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         base.Dispose(disposing);
     }
 
-    private async Task<SnapshotResponse?> NextAsync(AsyncServerStreamingCall<SnapshotResponse> stream)
+    private async Task<SnapshotResponse?> NextAsync(ResponseStream<SnapshotResponse> stream)
     {
         longestPause = Math.Max(longestPause, received == 0 ? 0 : Environment.TickCount64 - lastRead);
         try
         {
-            return await session.Client.NextAsync(stream);
+            return await stream.NextAsync();
         }
         catch (CommandException exception) when (longestPause > LongPauseMilliseconds)
         {
@@ -94,7 +93,7 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
     {
         try
         {
-            await session.Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true });
+            await session.Client.ReadBarrierAsync();
         }
         catch (CommandException exception) when (exception.Code == LoomError.NameOf(LoomErrorCode.StateAwaited))
         {

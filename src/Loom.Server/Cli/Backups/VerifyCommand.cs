@@ -6,47 +6,32 @@ using Loom.Store;
 
 namespace Loom.Server.Cli.Backups;
 
-/// <summary><c>loom verify PATH</c>: checks every checksum of what lies on a disk, and changes nothing.</summary>
+/// <summary><c>loom verify DIR</c>: checks every checksum of a data directory, and changes nothing.</summary>
 internal static class VerifyCommand
 {
     public static Command Create(CommandLineOptions common)
     {
-        Argument<string> path = new("path")
-        {
-            Description = "a backup, or the data directory of a member that does not run",
-        };
+        Argument<string> path = new("directory") { Description = "the data directory of a member that does not run" };
         Command command = new(
             "verify",
-            "Check every checksum of a backup, or of a data directory and whether a member would start from it; exit code 1 if it is damaged"
-        );
-        command.Arguments.Add(path);
-        BackupKeyOption key = new(command);
-        return common.SetAction(command, async (parsed, session) =>
+            "Check every checksum of a data directory, and whether a member would start from it; exit code 1 if it is damaged"
+        )
+        {
+            path,
+        };
+        return common.SetLocalAction(command, (parsed, session) =>
         {
             string name = parsed.GetValue(path)!;
-            bool isBackup = BackupPlace.IsUrl(name) || File.Exists(name);
-            if (!isBackup && !Directory.Exists(name))
-            {
-                throw CommandException.Failure(
-                    $"there is no file or directory {name}",
-                    "name a backup, or the --data-dir of a member"
+            return Directory.Exists(name)
+                ? LocalFiles.RunAsync(() => VerifyDirectory(name, session.Data))
+                : throw CommandException.Failure(
+                    // A URL may hold a password.
+                    BackupPlace.IsUrl(name)
+                        ? "a URL is no data directory"
+                        : $"there is no directory {name}",
+                    "name the --data-dir of a member; to check a backup, run: loom backup test FILE"
                 );
-            }
-
-            return await LocalFiles.RunAsync(() =>
-                isBackup ? VerifyBackup(name, key.Load(parsed, session), session) : VerifyDirectory(name, session.Data)
-            );
         });
-    }
-
-    private static int VerifyBackup(string path, LoomBackupKeys? keys, CommandSession session)
-    {
-        (LoomBackupStorage storage, string name) = BackupPlace.OfOne(path);
-        BackupText.Write(
-            session.Data,
-            LoomBackup.Verify(storage.SourceOf(name, session.CancellationToken), keys, session.CancellationToken)
-        );
-        return ExitCode.Ok;
     }
 
     private static int VerifyDirectory(string path, DataWriter data)

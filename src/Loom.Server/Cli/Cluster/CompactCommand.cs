@@ -1,8 +1,6 @@
 using System.CommandLine;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Errors;
-using LoomError = Loom.Store.LoomError;
-using LoomErrorCode = Loom.Store.LoomErrorCode;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Cluster;
 
@@ -32,15 +30,10 @@ internal static class CompactCommand
             }
 
             // That read is linearizable, so --all covers every write that ended before the command.
-            CompactionRequest request = new()
-            {
-                Revision = given ?? (await AlarmCommands.ReadAsync(session)).Header.Revision,
-            };
+            Revision oldest = given is { } number ? new(number) : await session.Client.ReadBarrierAsync();
             try
             {
-                await session.Client.WriteAsync(
-                    (invoker, call) => new KV.KVClient(invoker).CompactAsync(request, call)
-                );
+                await session.Client.WriteAsync(store => store.CompactAsync(oldest, false, session.CancellationToken));
             }
             catch (CommandException exception)
                 when (given is null && exception.Code == LoomError.NameOf(LoomErrorCode.Compacted))
@@ -48,7 +41,7 @@ internal static class CompactCommand
                 session.Note("note: there was no history left to drop");
             }
 
-            session.Data.LineOrJson($"compacted revision {request.Revision}", new CompactOutput(request.Revision));
+            session.Data.LineOrJson($"compacted revision {oldest.Number}", new CompactOutput(oldest.Number));
             return ExitCode.Ok;
         });
     }

@@ -31,7 +31,7 @@ internal static class LeadershipCommand
 
     private static async Task TransferAsync(CommandSession session, string[] endpoints, ulong next)
     {
-        using NodeClient leader = session.Client.At(endpoints);
+        await using CommandClient leader = session.Client.At(endpoints);
         await leader.WriteAsync(
             (invoker, call) =>
                 new Maintenance.MaintenanceClient(invoker).MoveLeaderAsync(new() { TargetID = next }, call)

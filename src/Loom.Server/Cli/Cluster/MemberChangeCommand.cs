@@ -50,7 +50,7 @@ internal sealed class MemberChangeCommand
         {
             if (NeedsNewestMembers)
             {
-                await session.Client.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true });
+                await session.Client.ReadBarrierAsync();
             }
 
             ClusterStatusResponse before = await StatusCommand.FirstAsync(session);

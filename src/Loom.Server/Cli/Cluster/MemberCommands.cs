@@ -30,7 +30,6 @@ internal static class MemberCommands
             MemberSync.Create(common),
             MemberWait.Create(common),
             LeadershipCommand.Create(common),
-            HashCommand.Create(common),
         };
 
     private static Command List(CommandLineOptions common)

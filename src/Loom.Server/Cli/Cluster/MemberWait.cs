@@ -56,10 +56,6 @@ internal sealed class MemberWait(CommandSession session, string name)
             {
                 Show("no member responds");
             }
-            catch (CommandException exception) when (!isFirst && exception.Code == "LOOM1067")
-            {
-                session.Client.ForgetToken();
-            }
 
             if (Environment.TickCount64 - began >= limit.TotalMilliseconds)
             {

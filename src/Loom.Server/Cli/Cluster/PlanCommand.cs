@@ -26,7 +26,7 @@ internal static class PlanCommand
         Command command = new("plan", "Say what a cluster could lose before you build or change it; asks no member");
         command.Arguments.Add(cluster);
         command.Options.Add(goal);
-        return common.SetAction(command, (parsed, session) =>
+        return common.SetLocalAction(command, (parsed, session) =>
         {
             PlannedDatacenter[] datacenters = Parse(parsed.GetValue(cluster)!);
             Write(session.Data, datacenters, PlacementPlan.Of(Goal(parsed.GetValue(goal)!), datacenters));

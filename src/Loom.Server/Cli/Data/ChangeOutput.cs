@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Shell;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -18,9 +18,9 @@ internal sealed record ChangeOutput(
     PairOutput? Previous
 ) : IJsonOutput
 {
-    public static ChangeOutput Of(Event change)
+    public static ChangeOutput Of(WatchEvent change)
     {
-        PairOutput pair = PairOutput.Of(change.Kv);
+        PairOutput pair = PairOutput.Of(change.Pair);
         PairOutput? put = EventText.IsPut(change) ? pair : null;
         return new(
             put is null ? "delete" : "put",
@@ -33,7 +33,7 @@ internal sealed record ChangeOutput(
             put?.ModRevision,
             put?.Version,
             put?.Lease,
-            PairOutput.OrNull(change.PrevKv)
+            PairOutput.OrNull(change.Previous)
         );
     }
 }

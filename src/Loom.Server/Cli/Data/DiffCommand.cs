@@ -1,8 +1,7 @@
 using System.CommandLine;
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -37,14 +36,13 @@ internal sealed class DiffCommand
 
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)
     {
-        (ByteString key, ByteString end) = range.Read(parsed);
-        (long older, long newer) = await RevisionsAsync(parsed, session, key, isRange: !end.IsEmpty);
+        KeyRange keys = range.Read(parsed);
+        (long older, long newer) = await RevisionsAsync(parsed, session, keys.Start, isRange: !keys.IsSingle);
         bool brief = parsed.GetValue(keysOnly);
         List<KeyChange> held = [];
         long bytes = 0;
         bool differs = false;
-        RangeRequest request = new() { Key = key, RangeEnd = end };
-        await foreach (KeyChange change in KeyChange.FindAsync(session.Client, request, older, newer))
+        await foreach (KeyChange change in KeyChange.FindAsync(session.Client, keys, older, newer))
         {
             differs = true;
             if (session.Data.Mode != OutputMode.Json)
@@ -54,7 +52,7 @@ internal sealed class DiffCommand
             }
 
             held.Add(change);
-            bytes += (change.Before?.CalculateSize() ?? 0) + (change.After?.CalculateSize() ?? 0);
+            bytes += KeyChange.BytesOf(change.Before) + KeyChange.BytesOf(change.After);
             if (bytes > MaxJsonBytes)
             {
                 throw CommandException.Failure("the changes exceed 256 MiB", "write -o jsonl");
@@ -77,7 +75,7 @@ internal sealed class DiffCommand
     private async Task<(long From, long To)> RevisionsAsync(
         ParseResult parsed,
         CommandSession session,
-        ByteString key,
+        ReadOnlyMemory<byte> key,
         bool isRange
     )
     {
@@ -88,23 +86,18 @@ internal sealed class DiffCommand
             throw CommandException.Usage("a range needs --from", "write the older revision: --from 42");
         }
 
-        RangeResponse now = await session.Client.RangeAsync(
-            new RangeRequest
-            {
-                Key = key,
-                Revision = newer ?? 0,
-                KeysOnly = true,
-            }
+        RangeResult now = await session.Client.RangeAsync(
+            new RangeQuery(KeyRange.Single(key)) { Revision = new Revision(newer ?? 0), KeysOnly = true }
         );
         older ??=
-            now.Kvs.Count > 0
-                ? now.Kvs[0].ModRevision - 1
+            now.Pairs.Count > 0
+                ? now.Pairs[0].ModRevision.Number - 1
                 : throw new CommandException(
                     ExitCode.NotFound,
                     $"the key {DataWriter.Printable(key)} does not exist",
                     "name the older revision with --from; loom history KEY lists the revisions"
                 );
-        return (older.Value, newer ?? now.Header.Revision);
+        return (older.Value, newer ?? now.Revision.Number);
     }
 
     private static void Write(CommandSession session, KeyChange change, long older, long newer, bool brief)
@@ -128,12 +121,7 @@ internal sealed class DiffCommand
             session.Context.IsTerminal
             && session.Data.Mode == OutputMode.Table
             && session.Context.Environment["NO_COLOR"] is not string { Length: > 0 };
-        foreach (
-            string line in UnifiedDiff.Of(
-                change.Before?.Value ?? ByteString.Empty,
-                change.After?.Value ?? ByteString.Empty
-            )
-        )
+        foreach (string line in UnifiedDiff.Of(change.Before?.Value ?? default, change.After?.Value ?? default))
         {
             session.Data.Line(
                 hasColours && line[0] is '-' or '+' ? $"\e[{(line[0] == '-' ? 31 : 32)}m{line}\e[0m" : line

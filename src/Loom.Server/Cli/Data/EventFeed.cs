@@ -1,16 +1,16 @@
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Calls;
-using Loom.Client.Protos;
+using Loom.Client.Translation;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 using Loom.Store;
+using Loom.Store.Model;
 
 namespace Loom.Server.Cli.Data;
 
 /// <summary>A watch of Loom.Client for a command: it tells the user of each stream, and gives up after a time without one.</summary>
-internal sealed class EventFeed(ClusterClient members, WatchCreateRequest request) : IAsyncDisposable
+internal sealed class EventFeed(CommandClient members, WatchQuery query) : IAsyncDisposable
 {
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(1);
 
@@ -23,18 +23,18 @@ internal sealed class EventFeed(ClusterClient members, WatchCreateRequest reques
     private LoomException? failure;
 
     /// <summary>How long it looks for another member.</summary>
-    public TimeSpan RetryFor { get; init; } = ClusterClient.DefaultRetryFor;
+    public TimeSpan RetryFor { get; init; } = CommandClient.DefaultRetryFor;
 
     /// <summary>Hears of each stream that begins or breaks.</summary>
     public Action<string> Note { get; init; } = static _ => { };
 
     /// <summary>Every event before this revision has been returned; 0: it is not known yet.</summary>
-    public long Next { get; private set; } = request.StartRevision;
+    public long Next { get; private set; } = query.From.Number;
 
     /// <summary>The next events. None, at least once a second: only <see cref="Next"/> may have moved.</summary>
     /// <exception cref="HistoryGoneException">Events were compacted before they were read.</exception>
     /// <exception cref="CommandException">The watch is refused, or no member was found in time.</exception>
-    public async Task<IReadOnlyList<Event>> ReadAsync(CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<WatchEvent>> ReadAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -84,28 +84,23 @@ internal sealed class EventFeed(ClusterClient members, WatchCreateRequest reques
 
     private async Task<IAsyncEnumerator<WatchStep>> BeginAsync(CancellationToken cancellationToken)
     {
-        if (WatchTranslation.IsEmpty(request))
+        if (query.Range.IsEmpty())
         {
             throw Refused(EtcdError.EmptyWatchRange, null);
         }
 
+        LoomClient store = await members.KeepTryingAsync(cancellationToken);
         if (Next == 0)
         {
-            ReadResponse now = await members.CallAsync(
-                new ReadRequest { Freshness = Freshness.Local },
-                static (server, read, options) => server.Data.ReadAsync(read, options),
-                members.Timeout,
-                cancellationToken
-            );
-            Next = now.Revision + 1;
+            Next = (await store.GetInfoAsync(cancellationToken)).Revision.Next.Number;
         }
 
-        ResumingWatch watch = await members.WatchAsync(new(request) { StartRevision = Next }, cancellationToken);
+        ResumingWatch watch = members.Watch(query with { From = new Revision(Next) });
         lostAt = MonotonicClock.Nanoseconds;
         return watch.FollowAsync(ended.Token).GetAsyncEnumerator(CancellationToken.None);
     }
 
-    private Event[] Take(WatchStep step)
+    private IReadOnlyList<WatchEvent> Take(WatchStep step)
     {
         string endpoint = members.Use(step.Server);
         if (step.News is { } news)
@@ -116,7 +111,7 @@ internal sealed class EventFeed(ClusterClient members, WatchCreateRequest reques
             }
 
             (isOpen, wasOpen, failure, Next) = (true, true, null, step.Next);
-            return [.. news.Events];
+            return ClientTranslation.Batch(news).Events;
         }
 
         if (isOpen)
@@ -136,7 +131,7 @@ internal sealed class EventFeed(ClusterClient members, WatchCreateRequest reques
     /// <summary>A first attempt at the next member gets the time of a call, however short the time to look for one is.</summary>
     private void ThrowIfLost()
     {
-        TimeSpan lostFor = ClusterClient.Since(lostAt);
+        TimeSpan lostFor = MonotonicClock.Since(lostAt);
         LoomException? why = members.NoServer ?? failure;
         if (
             !isOpen

@@ -1,10 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
-using Loom.Server.Cli.Client;
+using System.Text;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -30,38 +29,34 @@ internal static class HistoryCommand
         return common.SetAction(command, async (parsed, session) =>
         {
             long most = OptionValues.Positive(parsed, limit) ?? 100;
-            RangeRequest read = new()
-            {
-                Key = ByteString.CopyFromUtf8(parsed.GetValue(key)!),
-                Revision = OptionValues.Positive(parsed, revision) ?? 0,
-            };
-            RangeResponse now = await session.Client.RangeAsync(read);
-            Changes changes = await ReadAsync(
-                session,
-                read.Key,
-                read.Revision > 0 ? read.Revision : now.Header.Revision,
-                most
-            );
-            Write(session, read.Key, changes);
+            byte[] name = Encoding.UTF8.GetBytes(parsed.GetValue(key)!);
+            long? until = OptionValues.Positive(parsed, revision);
+            RangeResult now = await session.Client.RangeAsync(At(name, until ?? 0));
+            Changes changes = await ReadAsync(session, name, until ?? now.Revision.Number, most);
+            Write(session, name, changes);
             return changes.Kept.Count > 0 ? ExitCode.Ok : ExitCode.NotFound;
         });
     }
 
-    private static async Task<Changes> ReadAsync(CommandSession session, ByteString key, long until, long most)
+    private static async Task<Changes> ReadAsync(
+        CommandSession session,
+        ReadOnlyMemory<byte> key,
+        long until,
+        long most
+    )
     {
-        await using ClusterClient members = new(session.Client);
         Changes changes = new(most, 0);
 
         // Each round begins at a later compaction. One that passes "until" ends the command with the error of its read.
         while (true)
         {
-            WatchCreateRequest request = new() { Key = key, StartRevision = changes.Compacted + 1 };
-            await using EventFeed feed = new(members, request) { RetryFor = members.Timeout };
+            WatchQuery query = new(KeyRange.Single(key)) { From = new Revision(changes.Compacted + 1) };
+            await using EventFeed feed = new(session.Client, query) { RetryFor = session.Client.Timeout };
             try
             {
                 while (feed.Next <= until)
                 {
-                    foreach (Event change in await feed.ReadAsync(session.CancellationToken))
+                    foreach (WatchEvent change in await feed.ReadAsync(session.CancellationToken))
                     {
                         changes.Add(change, until);
                     }
@@ -72,16 +67,19 @@ internal static class HistoryCommand
             catch (HistoryGoneException gone)
             {
                 changes = new Changes(most, gone.Compacted);
-                RangeRequest oldest = new() { Key = key, Revision = Math.Min(gone.Compacted, until) };
-                foreach (KeyValue pair in (await session.Client.RangeAsync(oldest)).Kvs)
+                RangeQuery oldest = At(key, Math.Min(gone.Compacted, until));
+                foreach (KeyValue pair in (await session.Client.RangeAsync(oldest)).Pairs)
                 {
-                    changes.Add(new Event { Kv = pair }, until);
+                    changes.Add(new WatchEvent(WatchEventKind.Put, pair), until);
                 }
             }
         }
     }
 
-    private static void Write(CommandSession session, ByteString key, Changes changes)
+    private static RangeQuery At(ReadOnlyMemory<byte> key, long revision) =>
+        new(KeyRange.Single(key)) { Revision = new Revision(revision) };
+
+    private static void Write(CommandSession session, ReadOnlyMemory<byte> key, Changes changes)
     {
         session.Data.Records(
             [.. changes.Kept.Reverse()],
@@ -92,8 +90,8 @@ internal static class HistoryCommand
                 [
                     EventText.Revision(change),
                     EventText.Kind(change),
-                    change.Kv.Version.ToString(CultureInfo.InvariantCulture),
-                    DataWriter.Printable(change.Kv.Value),
+                    change.Pair.Version.ToString(CultureInfo.InvariantCulture),
+                    DataWriter.Printable(change.Pair.Value),
                 ]
         );
         if (changes.Kept.Count == 0)
@@ -120,26 +118,26 @@ internal static class HistoryCommand
     {
         private long bytes;
 
-        public Queue<Event> Kept { get; } = new();
+        public Queue<WatchEvent> Kept { get; } = new();
 
         public long Compacted { get; } = compacted;
 
         public long NewestLeftOut { get; private set; }
 
-        public void Add(Event change, long until)
+        public void Add(WatchEvent change, long until)
         {
-            if (change.Kv.ModRevision > until)
+            if (change.Pair.ModRevision.Number > until)
             {
                 return;
             }
 
             Kept.Enqueue(change);
-            bytes += change.CalculateSize();
+            bytes += KeyChange.BytesOf(change.Pair);
             while (Kept.Count > most || bytes > MaxBytes)
             {
-                Event oldest = Kept.Dequeue();
-                bytes -= oldest.CalculateSize();
-                NewestLeftOut = oldest.Kv.ModRevision;
+                WatchEvent oldest = Kept.Dequeue();
+                bytes -= KeyChange.BytesOf(oldest.Pair);
+                NewestLeftOut = oldest.Pair.ModRevision.Number;
             }
         }
     }

@@ -15,10 +15,10 @@ internal static partial class JobCommands
         {
             queue,
         };
-        return common.SetAction(command, async (parsed, session) =>
+        return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             List<QueueOutput> all = [];
-            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)))
+            foreach (LoomJobs each in queues)
             {
                 all.Add(QueueOutput.Of(each.Name, await each.GetStatusAsync(session.CancellationToken)));
             }
@@ -107,10 +107,8 @@ internal static partial class JobCommands
     {
         Argument<string> queue = new("queue") { Description = "the queue's name" };
         command.Arguments.Insert(0, queue);
-        return common.SetAction(command, async (parsed, session) =>
-        {
-            await action(parsed, session, Queue(session, parsed.GetRequiredValue(queue)));
-            return ExitCode.Ok;
-        });
+        return common.SetAction(command, (parsed, session) =>
+            RunAsync(session, parsed.GetRequiredValue(queue), writes: true, jobs => action(parsed, session, jobs))
+        );
     }
 }

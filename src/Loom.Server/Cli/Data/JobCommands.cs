@@ -1,8 +1,6 @@
 using System.CommandLine;
-using Loom.Client.Translation;
 using Loom.Server.Errors;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Cli.Data;
 
@@ -59,11 +57,11 @@ internal static partial class JobCommands
             kind,
             limit,
         };
-        return common.SetAction(command, async (parsed, session) =>
+        return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             int most = parsed.GetValue(limit) is > 0 and < int.MaxValue and var given ? given : int.MaxValue - 1;
             List<JobInfo> jobs = [];
-            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)))
+            foreach (LoomJobs each in queues)
             {
                 jobs.AddRange(
                     await each.ListAsync(parsed.GetValue(state), session.CancellationToken)
@@ -98,6 +96,7 @@ internal static partial class JobCommands
                 "show",
                 "Show a job with its payload, progress, result, failed attempts and steps; exit code 3 when it is unknown"
             ),
+            writes: false,
             async (session, queue, id) =>
             {
                 JobDetails job = await RequireAsync(session, queue, id);
@@ -114,7 +113,7 @@ internal static partial class JobCommands
         Command command,
         Func<LoomJobs, string, CancellationToken, ValueTask<bool>> change,
         string fix
-    ) => OnJob(common, command, async (session, queue, id) =>
+    ) => OnJob(common, command, writes: true, async (session, queue, id) =>
         {
             if (!await change(queue, id, session.CancellationToken))
             {
@@ -133,10 +132,10 @@ internal static partial class JobCommands
     {
         Argument<string?> queue = SomeQueue();
         Command command = new("schedules", "List recurring jobs, and when each falls due next") { queue };
-        return common.SetAction(command, async (parsed, session) =>
+        return OnQueues(common, command, queue, async (parsed, session, queues) =>
         {
             List<(string, JobSchedule)> all = [];
-            foreach (LoomJobs each in await QueuesAsync(session, parsed.GetValue(queue)))
+            foreach (LoomJobs each in queues)
             {
                 IReadOnlyList<JobSchedule> own = await each.ListSchedulesAsync(session.CancellationToken);
                 all.AddRange(own.Select(schedule => (each.Name, schedule)));
@@ -150,6 +149,7 @@ internal static partial class JobCommands
     private static Command OnJob(
         CommandLineOptions common,
         Command command,
+        bool writes,
         Func<CommandSession, LoomJobs, string, Task> action
     )
     {
@@ -161,16 +161,13 @@ internal static partial class JobCommands
         {
             try
             {
-                await action(session, Queue(session, parsed.GetRequiredValue(queue)), parsed.GetRequiredValue(id));
-                return ExitCode.Ok;
+                return await RunAsync(session, parsed.GetRequiredValue(queue), writes, jobs =>
+                    action(session, jobs, parsed.GetRequiredValue(id))
+                );
             }
             catch (ArgumentException exception) when (exception.ParamName == "id")
             {
                 throw CommandException.Usage("this is not a job's id", "loom jobs list shows the ids");
-            }
-            catch (LoomException exception)
-            {
-                throw CommandException.Failure(exception.Message);
             }
         });
     }
@@ -186,38 +183,40 @@ internal static partial class JobCommands
             "loom jobs list shows the jobs; one that is done is forgotten after an hour by default"
         );
 
-    private static async Task<LoomJobs[]> QueuesAsync(CommandSession session, string? only)
+    /// <summary>Gives the action its queues: the one that is named, or all.</summary>
+    private static Command OnQueues(
+        CommandLineOptions common,
+        Command command,
+        Argument<string?> only,
+        Func<ParseResult, CommandSession, LoomJobs[], Task<int>> action
+    ) => common.SetAction(command, (parsed, session) => session.Client.ReadAsync<int>(async store =>
+            {
+                IReadOnlyList<string> names = parsed.GetValue(only) is { } name
+                    ? [name]
+                    : await LoomJobs.NamesAsync(store, session.CancellationToken);
+                return await action(parsed, session, [.. names.Select(each => Queue(store, each))]);
+            }));
+
+    private static Task<int> RunAsync(CommandSession session, string queue, bool writes, Func<LoomJobs, Task> action)
     {
-        IReadOnlyList<string> names = only is not null
-            ? [only]
-            : await LoomJobs.NamesAsync(Runner(session), session.CancellationToken);
-        return [.. names.Select(name => Queue(session, name))];
+        return writes ? session.Client.WriteAsync(OnStoreAsync) : session.Client.ReadAsync(OnStoreAsync);
+
+        async ValueTask<int> OnStoreAsync(LoomClient store)
+        {
+            await action(Queue(store, queue));
+            return ExitCode.Ok;
+        }
     }
 
-    private static LoomJobs Queue(CommandSession session, string name)
+    private static LoomJobs Queue(ILoomStore store, string name)
     {
         try
         {
-            return new LoomJobs(Runner(session), name);
+            return new LoomJobs(store, name);
         }
         catch (ArgumentException)
         {
             throw CommandException.Usage($"'{name}' is not a queue's name", "loom jobs list shows the queues");
         }
     }
-
-    private static TransactionRunner Runner(CommandSession session) =>
-        async (transaction, _) =>
-        {
-            Wire.TxnRequest request = ClientTranslation.Request(transaction);
-            Grpc.Core.AsyncUnaryCall<Wire.TxnResponse> Call(
-                Grpc.Core.CallInvoker invoker,
-                Grpc.Core.CallOptions call
-            ) => new Wire.KV.KVClient(invoker).TxnAsync(request, call);
-
-            Task<Wire.TxnResponse> response = transaction.IsReadOnly
-                ? session.Client.ReadAsync(Call)
-                : session.Client.WriteAsync(Call);
-            return ClientTranslation.Result(await response);
-        };
 }

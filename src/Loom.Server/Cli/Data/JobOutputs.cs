@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Google.Protobuf;
 using Loom.Server.Cli.Shell;
 using Loom.Store;
 
@@ -65,7 +64,11 @@ internal sealed record JobBytesOutput(
     byte[]? ResultBase64
 ) : IJsonOutput
 {
-    public static JobBytesOutput Of(ByteString payload, ByteString progress, ByteString result) =>
+    public static JobBytesOutput Of(
+        ReadOnlyMemory<byte> payload,
+        ReadOnlyMemory<byte> progress,
+        ReadOnlyMemory<byte> result
+    ) =>
         new(
             DataWriter.TryText(payload),
             DataWriter.TryBinary(payload),

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Google.Protobuf;
+using System.Text;
 using Loom.Server.Cli.Shell;
 using Loom.Store;
 
@@ -46,9 +46,9 @@ internal static class JobTable
     public static void Write(DataWriter data, JobDetails job, IReadOnlyList<JobInfo>? steps)
     {
         JobInfo info = job.Info;
-        ByteString payload = ByteString.CopyFrom(job.Payload.Span);
-        ByteString progress = ByteString.CopyFrom(job.Progress.Span);
-        ByteString result = ByteString.CopyFrom(job.Result.Span);
+        ReadOnlyMemory<byte> payload = job.Payload;
+        ReadOnlyMemory<byte> progress = job.Progress;
+        ReadOnlyMemory<byte> result = job.Result;
         if (data.IsJson)
         {
             data.Json(
@@ -158,5 +158,5 @@ internal static class JobTable
     public static string Text(DateTimeOffset? time) =>
         time?.UtcDateTime.ToString("yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture) ?? "";
 
-    private static string Printable(string? text) => DataWriter.Printable(ByteString.CopyFromUtf8(text ?? ""));
+    private static string Printable(string? text) => DataWriter.Printable(Encoding.UTF8.GetBytes(text ?? ""));
 }

@@ -1,6 +1,5 @@
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Client;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -9,19 +8,23 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
 {
     private const int KeysInPage = 2_000;
     private const int KeysAtOnce = 16;
+    private const int PairBytes = 100;
 
-    public ByteString Key => (After ?? Before)!.Key;
+    public ReadOnlyMemory<byte> Key => (After ?? Before)!.Key;
 
     public string Kind =>
         Before is null ? "added"
         : After is null ? "deleted"
         : "changed";
 
+    /// <summary>About what it takes in memory.</summary>
+    public static long BytesOf(KeyValue? pair) => pair is null ? 0 : PairBytes + pair.Key.Length + pair.Value.Length;
+
     /// <summary>
     /// The changes of a range, in the order of keys. It lists the keys of both revisions page by page, and reads values
     /// only of those that were written in between.
     /// </summary>
-    public static async IAsyncEnumerable<KeyChange> FindAsync(NodeClient client, RangeRequest range, long from, long to)
+    public static async IAsyncEnumerable<KeyChange> FindAsync(CommandClient client, KeyRange range, long from, long to)
     {
         await foreach (KeyChange[] some in WrittenAsync(client, range, from, to).Chunk(KeysAtOnce))
         {
@@ -30,7 +33,7 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
             KeyValue?[][] sides = await Task.WhenAll(before, after);
             foreach ((KeyValue? old, KeyValue? now) in sides[0].Zip(sides[1]))
             {
-                if (old is null || now is null || old.Value != now.Value)
+                if (old is null || now is null || !old.Value.Span.SequenceEqual(now.Value.Span))
                 {
                     yield return new KeyChange(old, now);
                 }
@@ -39,8 +42,8 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
     }
 
     private static async IAsyncEnumerable<KeyChange> WrittenAsync(
-        NodeClient client,
-        RangeRequest range,
+        CommandClient client,
+        KeyRange range,
         long from,
         long to
     )
@@ -67,18 +70,18 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
         IAsyncEnumerator<KeyValue> Keys(long revision) => KeysAsync(client, range, revision).GetAsyncEnumerator();
     }
 
-    private static async IAsyncEnumerable<KeyValue> KeysAsync(NodeClient client, RangeRequest range, long revision)
+    private static async IAsyncEnumerable<KeyValue> KeysAsync(CommandClient client, KeyRange range, long revision)
     {
-        RangeRequest request = new(range)
+        RangeQuery request = new(range)
         {
-            Revision = revision,
+            Revision = new Revision(revision),
             KeysOnly = true,
             Limit = KeysInPage,
         };
         while (true)
         {
-            RangeResponse page = await client.RangeAsync(request);
-            foreach (KeyValue pair in page.Kvs)
+            RangeResult page = await client.RangeAsync(request);
+            foreach (KeyValue pair in page.Pairs)
             {
                 yield return pair;
             }
@@ -88,12 +91,14 @@ internal sealed record KeyChange(KeyValue? Before, KeyValue? After)
                 yield break;
             }
 
-            request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
+            request = request with { Range = range with { Start = (byte[])[.. page.Pairs[^1].Key.Span, 0] } };
         }
     }
 
-    private static async Task<KeyValue?> WithValueAsync(NodeClient client, KeyValue? pair, long revision) =>
+    private static async Task<KeyValue?> WithValueAsync(CommandClient client, KeyValue? pair, long revision) =>
         pair is null
             ? null
-            : (await client.RangeAsync(new RangeRequest { Key = pair.Key, Revision = revision })).Kvs[0];
+            : (
+                await client.RangeAsync(new RangeQuery(KeyRange.Single(pair.Key)) { Revision = new Revision(revision) })
+            ).Pairs[0];
 }

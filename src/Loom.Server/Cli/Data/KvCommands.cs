@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -16,18 +16,18 @@ internal static class KvCommands
         options.AddTo(command);
         return common.SetAction(command, async (parsed, session) =>
         {
-            PutRequest request = options.Request(parsed, () => session.ReadInput());
-            PutResponse response = await session.Client.WriteAsync(
-                (invoker, call) => new KV.KVClient(invoker).PutAsync(request, call)
+            PutOperation put = options.Operation(parsed, session.ReadInput);
+            PutResult response = await session.Client.WriteAsync(store =>
+                store.PutAsync(put, session.CancellationToken)
             );
             if (session.Data.IsJson)
             {
-                session.Data.Json(new PutOutput(response.Header.Revision, PairOutput.OrNull(response.PrevKv)));
+                session.Data.Json(new PutOutput(response.Revision.Number, PairOutput.OrNull(response.Previous)));
             }
             else
             {
-                session.Data.Line($"OK\t{response.Header.Revision}");
-                WritePairs(session.Data, response.PrevKv is { } previous ? [previous] : []);
+                session.Data.Line($"OK\t{response.Revision.Number}");
+                WritePairs(session.Data, response.Previous is { } previous ? [previous] : []);
             }
 
             return ExitCode.Ok;
@@ -42,27 +42,17 @@ internal static class KvCommands
             Description = "only the value's bytes",
             Aliases = { "--print-value-only" },
         };
-        DurationOption maxAge = new(
-            "--max-age",
-            "accept a result that is at most this old, such as 5s; the member then seldom asks the leader"
-        );
         Command command = new("get", "Get a key or a range; exit code 3 when a single key does not exist");
         options.AddTo(command);
-        command.AddOptions(maxAge, valueOnly);
+        command.AddOptions(valueOnly);
         return common.SetAction(command, async (parsed, session) =>
         {
-            RangeRequest request = options.Request(parsed);
-            TimeSpan? age = maxAge.ReadIfGiven(parsed);
-            if (age is not null && parsed.GetResult(options.Consistency) is { Implicit: false })
-            {
-                throw CommandException.Usage("--max-age and --consistency exclude each other", "leave one out");
-            }
-
-            RangeResponse response = await session.Client.RangeAsync(request, age);
+            RangeQuery request = options.Query(parsed);
+            RangeResult response = await session.Client.RangeAsync(request, options.Consistency(parsed));
             WriteRange(session.Data, request, response, parsed.GetValue(valueOnly));
-            if (request.RangeEnd.IsEmpty && response.Count == 0 && !request.CountOnly)
+            if (request.Range.IsSingle && response.Count == 0 && !request.CountOnly)
             {
-                session.Note($"not found: {DataWriter.Printable(request.Key)}");
+                session.Note($"not found: {DataWriter.Printable(request.Range.Start)}");
                 return ExitCode.NotFound;
             }
 
@@ -77,35 +67,35 @@ internal static class KvCommands
         options.AddTo(command);
         return common.SetAction(command, async (parsed, session) =>
         {
-            DeleteRangeRequest request = options.Request(parsed);
-            DeleteRangeResponse response = await session.Client.WriteAsync(
-                (invoker, call) => new KV.KVClient(invoker).DeleteRangeAsync(request, call)
+            DeleteOperation delete = options.Operation(parsed);
+            DeleteResult response = await session.Client.WriteAsync(store =>
+                store.DeleteAsync(delete, session.CancellationToken)
             );
             if (session.Data.IsJson)
             {
                 session.Data.Json(
                     new DeleteOutput(
-                        response.Header.Revision,
+                        response.Revision.Number,
                         response.Deleted,
-                        request.PrevKv ? response.PrevKvs.Select(pair => PairOutput.Of(pair)) : null
+                        delete.PreviousValues ? response.Previous.Select(pair => PairOutput.Of(pair)) : null
                     )
                 );
             }
             else
             {
                 session.Data.Line(response.Deleted.ToString(CultureInfo.InvariantCulture));
-                WritePairs(session.Data, response.PrevKvs);
+                WritePairs(session.Data, response.Previous);
             }
 
             return ExitCode.Ok;
         });
     }
 
-    internal static void WriteRange(DataWriter data, RangeRequest request, RangeResponse response, bool valueOnly)
+    private static void WriteRange(DataWriter data, RangeQuery request, RangeResult response, bool valueOnly)
     {
         if (valueOnly)
         {
-            foreach (KeyValue pair in response.Kvs)
+            foreach (KeyValue pair in response.Pairs)
             {
                 data.Raw(pair.Value);
             }
@@ -116,12 +106,10 @@ internal static class KvCommands
         }
         else if (data.IsJson)
         {
-            data.JsonList(response.Kvs.Select(pair => PairOutput.Of(pair, request.KeysOnly)), pairs => new RangeOutput(
-                response.Header.Revision,
-                response.Count,
-                response.More,
-                pairs
-            ));
+            data.JsonList(
+                response.Pairs.Select(pair => PairOutput.Of(pair, request.KeysOnly)),
+                pairs => new RangeOutput(response.Revision.Number, response.Count, response.More, pairs)
+            );
         }
         else if (request.CountOnly)
         {
@@ -129,28 +117,28 @@ internal static class KvCommands
         }
         else if (request.KeysOnly && data.Mode == OutputMode.Plain)
         {
-            foreach (KeyValue pair in response.Kvs)
+            foreach (KeyValue pair in response.Pairs)
             {
                 data.Line(DataWriter.Printable(pair.Key));
             }
         }
         else if (data.Mode == OutputMode.Plain)
         {
-            WritePairs(data, response.Kvs);
+            WritePairs(data, response.Pairs);
         }
-        else if (response.Kvs.Count > 0)
+        else if (response.Pairs.Count > 0)
         {
             data.Table(
                 ["KEY", "VALUE", "VERSION", "CREATED", "MODIFIED"],
                 [
-                    .. response.Kvs.Select(p =>
+                    .. response.Pairs.Select(p =>
                         (IReadOnlyList<string>)
                             [
                                 DataWriter.Printable(p.Key),
                                 DataWriter.Printable(p.Value),
                                 Text(p.Version),
-                                Text(p.CreateRevision),
-                                Text(p.ModRevision),
+                                Text(p.CreateRevision.Number),
+                                Text(p.ModRevision.Number),
                             ]
                     ),
                 ]

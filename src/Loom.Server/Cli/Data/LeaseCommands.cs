@@ -1,17 +1,24 @@
 using System.CommandLine;
 using System.Globalization;
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
 /// <summary><c>loom lease</c>. Ids are hexadecimal, as etcdctl and <c>loom put --lease</c> have them.</summary>
 internal static class LeaseCommands
 {
+    /// <summary>A member that hangs must leave time to ask the others.</summary>
+    public const int RenewalsPerLife = 5;
+
     private const int CallsAtOnce = 32;
+
+    // Timers take no more than 24 days.
+    private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(200);
 
     public static Command Create(CommandLineOptions common) =>
         new("lease", "Grant, renew and show leases; a lease that ends deletes its keys")
@@ -29,26 +36,22 @@ internal static class LeaseCommands
         Command command = new("grant", "Grant a lease, and show its id") { time };
         return common.SetAction(command, async (parsed, session) =>
         {
-            LeaseGrantRequest request = new()
-            {
-                TTL = OptionValues.Seconds("the time to live", parsed.GetValue(time)!),
-            };
-            LeaseGrantResponse lease = await session.Client.WriteAsync(
-                (invoker, call) => new Lease.LeaseClient(invoker).LeaseGrantAsync(request, call)
+            TimeSpan asked = TimeSpan.FromSeconds(OptionValues.Seconds("the time to live", parsed.GetValue(time)!));
+            LeaseGrant lease = await session.Client.WriteAsync(store =>
+                store.Leases.GrantAsync(asked, 0, session.CancellationToken)
             );
-            string id = LeaseKeeper.Text(lease.ID);
-            session.Data.LineOrJson(id, new LeaseOutput(id, lease.TTL));
+            string id = LeaseText.Of(lease.Id);
+            session.Data.LineOrJson(id, new LeaseOutput(id, Seconds(lease.TimeToLive)));
             return ExitCode.Ok;
         });
     }
 
     private static async Task RevokeAsync(ParseResult parsed, CommandSession session, long id)
     {
-        LeaseRevokeResponse response = await session.Client.WriteAsync(
-            (invoker, call) => new Lease.LeaseClient(invoker).LeaseRevokeAsync(new() { ID = id }, call)
-        );
-        long revision = response.Header.Revision;
-        session.Data.LineOrJson($"OK\t{revision}", new RevokeOutput(LeaseKeeper.Text(id), revision));
+        long revision = (
+            await session.Client.WriteAsync(store => store.Leases.RevokeAsync(id, session.CancellationToken))
+        ).Number;
+        session.Data.LineOrJson($"OK\t{revision}", new RevokeOutput(LeaseText.Of(id), revision));
     }
 
     private static Command List(CommandLineOptions common)
@@ -58,27 +61,21 @@ internal static class LeaseCommands
         return common.SetAction(command, async (parsed, session) =>
         {
             int most = (int)Math.Min(OptionValues.Positive(parsed, limit) ?? 1000, int.MaxValue);
-            LeaseLeasesResponse all = await session.Client.ReadAsync(
-                (invoker, call) => new Lease.LeaseClient(invoker).LeaseLeasesAsync(new(), call)
-            );
-            List<LeaseTimeToLiveResponse> leases = [];
-            foreach (long[] ids in all.Leases.Select(lease => lease.ID).Order().Take(most).Chunk(CallsAtOnce))
-            {
-                leases.AddRange(await Task.WhenAll(ids.Select(id => AskAsync(session, id, false))));
-            }
-
-            // Some have ended meanwhile.
-            leases.RemoveAll(lease => lease.TTL < 0);
+            LeaseList all = await session.Client.ReadAsync(store => store.Leases.ListAsync(session.CancellationToken));
+            List<LeaseState> leases = await AskAllAsync(all.Ids.Order().Take(most), id =>
+                    AskAsync(session, id, keys: false)
+                )
+                .ToListAsync();
             session.Data.Records(
                 leases,
-                lease => new LeaseOutput(LeaseKeeper.Text(lease.ID), lease.TTL, lease.GrantedTTL),
+                lease => new LeaseOutput(LeaseText.Of(lease.Id), Seconds(lease.Remaining), Seconds(lease.Granted)),
                 items => new LeaseListOutput(items),
                 ["ID", "SECONDS LEFT", "GRANTED"],
-                lease => [LeaseKeeper.Text(lease.ID), Number(lease.TTL), Number(lease.GrantedTTL)]
+                lease => [LeaseText.Of(lease.Id), Number(Seconds(lease.Remaining)), Number(Seconds(lease.Granted))]
             );
-            if (all.Leases.Count > most)
+            if (all.Ids.Count > most)
             {
-                session.Note($"note: these are {most} of {all.Leases.Count} leases; raise --limit to see more");
+                session.Note($"note: these are {most} of {all.Ids.Count} leases; raise --limit to see more");
             }
 
             return ExitCode.Ok;
@@ -87,29 +84,29 @@ internal static class LeaseCommands
 
     private static async Task ShowAsync(ParseResult parsed, CommandSession session, long id)
     {
-        LeaseTimeToLiveResponse lease = await AskAsync(session, id, keys: true);
-        if (lease.TTL < 0)
+        LeaseState lease = await AskAsync(session, id, keys: true);
+        if (!lease.Exists)
         {
-            throw LeaseKeeper.NotFound(id);
+            throw NotFound(id);
         }
 
         if (session.Data.IsJson)
         {
             session.Data.Json(
                 new LeaseOutput(
-                    LeaseKeeper.Text(id),
-                    lease.TTL,
-                    lease.GrantedTTL,
+                    LeaseText.Of(id),
+                    Seconds(lease.Remaining),
+                    Seconds(lease.Granted),
                     lease.Keys.Select(key => KeyOutput.Of(key))
                 )
             );
             return;
         }
 
-        session.Data.Fact("id", LeaseKeeper.Text(id));
-        session.Data.Fact("ttl", Number(lease.TTL));
-        session.Data.Fact("granted", Number(lease.GrantedTTL));
-        foreach (ByteString key in lease.Keys)
+        session.Data.Fact("id", LeaseText.Of(id));
+        session.Data.Fact("ttl", Number(Seconds(lease.Remaining)));
+        session.Data.Fact("granted", Number(Seconds(lease.Granted)));
+        foreach (ReadOnlyMemory<byte> key in lease.Keys)
         {
             session.Data.Fact("key", DataWriter.Printable(key));
         }
@@ -121,25 +118,42 @@ internal static class LeaseCommands
         Command command = new("keep-alive", "Renew a lease until interrupted; exit code 3 when it has ended") { once };
         return WithId(common, command, async (parsed, session, id) =>
         {
-            await using ClusterClient members = new(session.Client);
-            LeaseKeeper keeper = new(members, id);
-            await keeper.RenewAsync(members.Timeout, session.CancellationToken);
-            Renewed();
-            if (!parsed.GetValue(once))
+            LeaseRenewal lease = await session.Client.ReadAsync(store =>
+                store.Leases.KeepAliveAsync(id, session.CancellationToken)
+            );
+            await session.Client.KeepTryingAsync(session.CancellationToken);
+            while (true)
             {
-                await keeper.KeepAsync(Renewed, session.CancellationToken);
-            }
+                long seconds = lease.Lives ? Seconds(lease.TimeToLive) : throw NotFound(id);
+                session.Data.LineOrJson($"{LeaseText.Of(id)}\t{seconds}", new LeaseOutput(LeaseText.Of(id), seconds));
+                await session.Context.Output.FlushAsync(CancellationToken.None);
+                if (parsed.GetValue(once))
+                {
+                    return;
+                }
 
-            void Renewed()
-            {
-                long seconds = (long)keeper.TimeToLive.TotalSeconds;
-                session.Data.LineOrJson(
-                    $"{LeaseKeeper.Text(id)}\t{seconds}",
-                    new LeaseOutput(LeaseKeeper.Text(id), seconds)
-                );
-                session.Context.Output.Flush();
+                TimeSpan pause = lease.TimeToLive / RenewalsPerLife;
+                await Task.Delay(pause < LongestPause ? pause : LongestPause, session.CancellationToken);
+                lease = await RenewAsync(session, lease);
             }
         });
+    }
+
+    /// <summary>A cluster without a leader ends no lease, so this tries for longer than the time to live.</summary>
+    private static async Task<LeaseRenewal> RenewAsync(CommandSession session, LeaseRenewal last)
+    {
+        for (long began = MonotonicClock.Nanoseconds; ; await Task.Delay(RetryPause, session.CancellationToken))
+        {
+            try
+            {
+                return await session.Client.ReadAsync(store =>
+                    store.Leases.KeepAliveAsync(last.Id, session.CancellationToken)
+                );
+            }
+            catch (CommandException failure)
+                when (failure.MayPass && MonotonicClock.Since(began) < last.TimeToLive + CommandClient.DefaultRetryFor)
+            { }
+        }
     }
 
     private static Command WithId(
@@ -152,15 +166,38 @@ internal static class LeaseCommands
         command.Arguments.Add(id);
         return common.SetAction(command, async (parsed, session) =>
         {
-            await action(parsed, session, KvOptions.Put.LeaseOf(parsed.GetValue(id)));
+            await action(parsed, session, LeaseText.Parse(parsed.GetValue(id)));
             return ExitCode.Ok;
         });
     }
 
-    private static Task<LeaseTimeToLiveResponse> AskAsync(CommandSession session, long id, bool keys) =>
-        session.Client.ReadAsync(
-            (invoker, call) => new Lease.LeaseClient(invoker).LeaseTimeToLiveAsync(new() { ID = id, Keys = keys }, call)
+    /// <summary>Asks for some at a time, and leaves out those that have ended meanwhile.</summary>
+    public static async IAsyncEnumerable<LeaseState> AskAllAsync(
+        IEnumerable<long> ids,
+        Func<long, Task<LeaseState>> ask
+    )
+    {
+        foreach (long[] some in ids.Chunk(CallsAtOnce))
+        {
+            foreach (LeaseState lease in (await Task.WhenAll(some.Select(ask))).Where(lease => lease.Exists))
+            {
+                yield return lease;
+            }
+        }
+    }
+
+    public static Task<LeaseState> AskAsync(CommandSession session, long id, bool keys) =>
+        session.Client.ReadAsync(store => store.Leases.TimeToLiveAsync(id, keys, session.CancellationToken));
+
+    private static CommandException NotFound(long id) =>
+        new(
+            ExitCode.NotFound,
+            $"the lease {LeaseText.Of(id)} does not exist: it has ended, or was never granted",
+            "grant a new one with: loom lease grant SECONDS",
+            "LOOM1014"
         );
+
+    private static long Seconds(TimeSpan time) => (long)time.TotalSeconds;
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

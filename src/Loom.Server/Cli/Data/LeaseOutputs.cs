@@ -1,4 +1,6 @@
+using System.Text;
 using Loom.Server.Cli.Shell;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -9,4 +11,12 @@ internal sealed record LeaseListOutput(IEnumerable<LeaseOutput> Leases) : IJsonO
 
 internal sealed record RevokeOutput(string Id, long Revision) : IJsonOutput;
 
-internal sealed record LockOutput(string Key, long Revision, string Lease) : IJsonOutput;
+internal sealed record LockOutput(string Key, long Revision, string Lease) : IJsonOutput
+{
+    public static LockOutput Of(LockHandle handle) =>
+        new(Encoding.UTF8.GetString(handle.Token.Key.Span), handle.Token.Revision.Number, LeaseText.Of(handle.Lease));
+}
+
+internal sealed record HeldLockOutput(string Name, string Lease, long Revision, long Ttl, int Waiters) : IJsonOutput;
+
+internal sealed record LockListOutput(IEnumerable<HeldLockOutput> Locks) : IJsonOutput;

@@ -24,6 +24,7 @@ internal static class LockCommand
             name,
             time,
             wait,
+            LockListCommand.Create(common),
         };
         new TrailingCommand("runs under the lock; without one, the lock is held until loom is interrupted").AddTo(
             command
@@ -38,8 +39,8 @@ internal static class LockCommand
             }
 
             long seconds = OptionValues.Seconds(time.Name, parsed.GetValue(time)!);
-            await using LockRun run = new(session, own[0], program);
-            return await run.RunAsync(seconds, timeout);
+            using LockRun run = new(session, own[0], program);
+            return await run.RunAsync(TimeSpan.FromSeconds(seconds), timeout);
         });
     }
 }

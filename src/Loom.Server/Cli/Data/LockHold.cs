@@ -1,6 +1,6 @@
 using Loom.Platform;
-using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -9,9 +9,8 @@ namespace Loom.Server.Cli.Data;
 /// live, counted from the last confirmed renewal. The lock can pass to another holder at 1.
 /// </summary>
 /// <param name="used">Gives that share.</param>
-/// <param name="keeping">Ends when the lease cannot be renewed any more.</param>
-/// <param name="keyGone">Ends when the lock's key is deleted.</param>
-internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
+/// <param name="lost">Gives the reason once the library counts the lock as lost.</param>
+internal sealed class LockHold(Func<double> used, Func<string?> lost)
 {
     private const double TerminateAt = 0.7;
 
@@ -23,11 +22,9 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
 
     /// <summary>Why the lock cannot be counted on; null: it is held.</summary>
-    public string? Loss =>
-        keyGone.IsCompleted ? "its key was deleted, or its lease has ended"
-        : keeping.Exception?.InnerException is { } failure ? failure.Message
-        : used() >= TerminateAt ? "no member renewed its lease in time"
-        : null;
+    public string? Loss => used() >= TerminateAt ? "no member renewed its lease in time" : lost();
+
+    public static LockHold Of(LockHandle handle) => new(() => handle.RenewedLease.Used, () => handle.LostReason);
 
     /// <summary>Waits until the work ends or the lock is lost.</summary>
     /// <returns>The <see cref="Loss"/>. It wins over work that has ended, which may have run without the lock.</returns>
@@ -42,7 +39,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
                 return loss;
             }
 
-            await Task.WhenAny(work, keyGone, Task.Delay(PollInterval));
+            await work.WaitAsync(PollInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -51,8 +48,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
     public async Task<bool> StopAsync(ProcessFamily family)
     {
         long began = MonotonicClock.Nanoseconds;
-        bool HasTime() =>
-            !keyGone.IsCompleted && !keeping.IsCompleted && used() < KillAt && ClusterClient.Since(began) < Grace;
+        bool HasTime() => lost() is null && used() < KillAt && MonotonicClock.Since(began) < Grace;
 
         if (HasTime())
         {
@@ -65,7 +61,7 @@ internal sealed class LockHold(Func<double> used, Task keeping, Task keyGone)
         }
 
         // Again and again, because a process may start another one just before it is killed.
-        for (began = MonotonicClock.Nanoseconds; ClusterClient.Since(began) < Grace; )
+        for (began = MonotonicClock.Nanoseconds; MonotonicClock.Since(began) < Grace; )
         {
             family.Signal(Signals.Kill);
             if (!family.Lives)

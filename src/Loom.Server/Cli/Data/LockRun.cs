@@ -1,55 +1,48 @@
 using System.Globalization;
-using Google.Protobuf;
 using Loom.Platform;
-using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
-/// <summary>One run of <c>loom lock</c>: take a lease, wait in the queue, run the command, release.</summary>
-internal sealed class LockRun : IAsyncDisposable
+/// <summary>One run of <c>loom lock</c>: acquire the library's <see cref="LoomLock"/>, run the command, release.</summary>
+internal sealed class LockRun(CommandSession session, string name, Executable? program) : IDisposable
 {
     private const string LeaseVariable = "LOOM_LOCK_LEASE";
 
-    private readonly CommandSession session;
-    private readonly string name;
-    private readonly Executable? program;
-    private readonly ClusterClient members;
-    private readonly LockClaim claim;
-    private readonly Signals signals;
-    private readonly CancellationTokenSource over = new();
-    private Task keeping = Task.CompletedTask;
-    private Task keyGone = Task.CompletedTask;
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    private readonly Signals signals = new(session);
     private bool mayRelease = true;
+    private bool hasWaited;
 
-    public LockRun(CommandSession session, string name, Executable? program)
-    {
-        this.session = session;
-        this.name = name;
-        this.program = program;
-        members = new ClusterClient(session.Client);
-        claim = new LockClaim(members, name);
-        signals = new Signals(session);
-    }
-
-    /// <param name="seconds">The lease's time to live.</param>
+    /// <param name="timeToLive">Of the lease.</param>
     /// <param name="timeout">How long to wait for earlier holders; null: without a limit.</param>
     /// <returns>The exit code.</returns>
-    public async Task<int> RunAsync(long seconds, TimeSpan? timeout)
+    public async Task<int> RunAsync(TimeSpan timeToLive, TimeSpan? timeout)
     {
         try
         {
-            await claim.GrantAsync(seconds, signals.Stop);
+            LockHandle handle = await AcquireAsync(timeToLive, timeout);
             try
             {
-                return await RunAsync(new LeaseKeeper(members, claim.LeaseId), timeout);
+                // After an outage, the command begins only when the lease was renewed again.
+                while (handle.RenewedLease.Used > 0.5 && handle.IsHeld)
+                {
+                    await Task.Delay(Pause, signals.Stop);
+                }
+
+                return await (
+                    !handle.IsHeld ? throw PlaceLost()
+                    : program is null ? HoldAsync(handle)
+                    : RunCommandAsync(handle)
+                );
             }
             finally
             {
-                await over.CancelAsync();
-                await Task.WhenAll(keeping, keyGone).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (!mayRelease || !await claim.ReleaseAsync())
+                await (mayRelease ? handle.DisposeAsync() : ValueTask.CompletedTask);
+                if (!handle.RenewedLease.IsRevoked)
                 {
                     session.Note($"note: the lock {name} was not released; it is free when its lease ends");
                 }
@@ -61,72 +54,71 @@ internal sealed class LockRun : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
+    public void Dispose() => signals.Dispose();
+
+    private async Task<LockHandle> AcquireAsync(TimeSpan timeToLive, TimeSpan? timeout)
     {
-        signals.Dispose();
-        await members.DisposeAsync();
-        over.Dispose();
-    }
-
-    private async Task<int> RunAsync(LeaseKeeper lease, TimeSpan? timeout)
-    {
-        using ProcessFamily? family = program is null
-            ? null
-            : new ProcessFamily(session.Context, $"{LeaseVariable}={LeaseKeeper.Text(claim.LeaseId)}");
-        await lease.RenewAsync(members.Timeout, signals.Stop);
-        keeping = lease.KeepAsync(static () => { }, over.Token);
-        await claim.EnterAsync(signals.Stop);
-        await WaitForTurnAsync(lease, timeout);
-
-        long wonAt = claim.SeenAt;
-        keyGone = claim.WaitForLossAsync(over.Token);
-        LockHold hold = new(() => lease.Used, keeping, keyGone);
-        return family is null ? await HoldAsync(hold) : await RunCommandAsync(hold, family, wonAt);
-    }
-
-    private async Task WaitForTurnAsync(LeaseKeeper lease, TimeSpan? timeout)
-    {
-        using CancellationTokenSource waiting = CancellationTokenSource.CreateLinkedTokenSource(signals.Stop);
-        ByteString? earlier = await claim.FindEarlierAsync(waiting.Token);
-        if (earlier is not null && timeout == TimeSpan.Zero)
+        LoomLockOptions options = new()
         {
-            throw Busy($"the lock {name} has another holder");
-        }
-
-        if (earlier is not null)
+            TimeToLive = timeToLive,
+            RenewalsPerLife = LeaseCommands.RenewalsPerLife,
+            Waiting = timeout == TimeSpan.Zero ? null : NoteWaiting,
+        };
+        LoomLock shared = new(await session.Client.KeepTryingAsync(signals.Stop), name, options);
+        long began = MonotonicClock.Nanoseconds;
+        while (true)
         {
-            session.Note($"note: waiting for the lock {name}");
-            waiting.CancelAfter(timeout ?? Timeout.InfiniteTimeSpan);
-        }
-
-        try
-        {
-            // After an outage, the command begins only when the lease was renewed again.
-            while (earlier is not null || lease.Used > 0.5)
+            try
             {
-                await (
-                    keeping.IsCompleted ? keeping
-                    : earlier is null ? Task.Delay(100, waiting.Token)
-                    : claim.WaitForDeleteAsync(earlier, waiting.Token)
-                );
-                earlier = await claim.FindEarlierAsync(waiting.Token);
+                TimeSpan? left = timeout - MonotonicClock.Since(began);
+                return left is null
+                    ? await shared.AcquireAsync(signals.Stop)
+                    : await shared.TryAcquireAsync(left > TimeSpan.Zero ? left.Value : TimeSpan.Zero, signals.Stop)
+                        ?? throw Busy(timeout.GetValueOrDefault());
+            }
+            catch (LoomException error) when (error.Code is LoomErrorCode.ClaimLost or LoomErrorCode.LeaseNotFound)
+            {
+                throw PlaceLost();
+            }
+            catch (LoomException error)
+                when (!hasWaited
+                    || !error.MayRetryIfIdempotent
+                    || MonotonicClock.Since(began) >= (timeout ?? TimeSpan.MaxValue)
+                )
+            {
+                throw session.Client.Translate(error);
+            }
+            catch (LoomException)
+            {
+                // A waiter outlasts an outage, as the holder before it may have.
+                await Task.Delay(Pause, signals.Stop);
+            }
+            catch (InvalidOperationException obstacle)
+            {
+                throw CommandException.Failure(obstacle.Message);
             }
         }
-        catch (OperationCanceledException) when (!signals.Stop.IsCancellationRequested)
+    }
+
+    private void NoteWaiting()
+    {
+        if (!Interlocked.Exchange(ref hasWaited, true))
         {
-            throw Busy($"the lock {name} was not free within {GoDuration.Write(timeout.GetValueOrDefault())}");
+            session.Note($"note: waiting for the lock {name}");
         }
     }
 
-    private async Task<int> HoldAsync(LockHold hold)
+    private async Task<int> HoldAsync(LockHandle handle)
     {
+        LockHold hold = LockHold.Of(handle);
+        LockOutput claim = LockOutput.Of(handle);
         if (session.Data.IsJson)
         {
-            session.Data.Json(new LockOutput(claim.KeyText, claim.Revision, LeaseKeeper.Text(claim.LeaseId)));
+            session.Data.Json(claim);
         }
         else
         {
-            session.Data.Line($"{claim.KeyText}\t{claim.Revision}");
+            session.Data.Line($"{claim.Key}\t{claim.Revision}");
         }
 
         await session.Context.Output.FlushAsync(CancellationToken.None);
@@ -135,17 +127,20 @@ internal sealed class LockRun : IAsyncDisposable
             : ExitCode.Ok;
     }
 
-    private async Task<int> RunCommandAsync(LockHold hold, ProcessFamily family, long wonAt)
+    private async Task<int> RunCommandAsync(LockHandle handle)
     {
+        LockHold hold = LockHold.Of(handle);
+        LockOutput claim = LockOutput.Of(handle);
+        using ProcessFamily family = new(session.Context, $"{LeaseVariable}={claim.Lease}");
         Dictionary<string, string?> variables = new()
         {
-            ["LOOM_LOCK_KEY"] = claim.KeyText,
+            ["LOOM_LOCK_KEY"] = claim.Key,
             ["LOOM_LOCK_REVISION"] = claim.Revision.ToString(CultureInfo.InvariantCulture),
-            [LeaseVariable] = LeaseKeeper.Text(claim.LeaseId),
+            [LeaseVariable] = claim.Lease,
 
             // As etcdctl sets them: its revision is that at which the lock was won.
-            ["ETCD_LOCK_KEY"] = claim.KeyText,
-            ["ETCD_LOCK_REV"] = wonAt.ToString(CultureInfo.InvariantCulture),
+            ["ETCD_LOCK_KEY"] = claim.Key,
+            ["ETCD_LOCK_REV"] = handle.WonAt.Number.ToString(CultureInfo.InvariantCulture),
         };
         using ChildProcess child = signals.Start(() =>
             ChildProcess.Start(program!, variables, input: null, session.Context)
@@ -169,10 +164,19 @@ internal sealed class LockRun : IAsyncDisposable
     private CommandException Lost(string why, string fix) =>
         new(ExitCode.LockLost, $"the lock {name} is lost: {why}", fix);
 
-    private CommandException Busy(string problem) =>
+    private CommandException PlaceLost() =>
+        new(
+            ExitCode.LockLost,
+            $"the place in the queue of the lock {name} is lost: its key was deleted, or its lease has ended",
+            "no command was run; run loom lock again"
+        );
+
+    private CommandException Busy(TimeSpan timeout) =>
         new(
             ExitCode.LockBusy,
-            problem,
-            $"no command was run; loom get {name}/ --prefix --sort-by CREATE shows the queue"
+            timeout == TimeSpan.Zero
+                ? $"the lock {name} has another holder"
+                : $"the lock {name} was not free within {GoDuration.Write(timeout)}",
+            "no command was run; loom lock list shows the holder"
         );
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
-using Google.Protobuf;
+using System.Text;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -22,10 +23,25 @@ internal sealed class RangeArguments(string prefixHelp = "all keys that begin wi
         command.AddOptions(prefix, fromKey);
     }
 
-    public (ByteString Key, ByteString End) Read(ParseResult parsed) =>
-        Read(parsed, parsed.GetValue(first)!, parsed.GetValue(behind));
+    public KeyRange Read(ParseResult parsed) => Read(parsed, parsed.GetValue(first)!, parsed.GetValue(behind));
 
     /// <summary>For a command that has to sort its arguments itself.</summary>
-    public (ByteString Key, ByteString End) Read(ParseResult parsed, string key, string? end) =>
-        KvOptions.Range(key, end, parsed.GetValue(prefix), parsed.GetValue(fromKey));
+    public KeyRange Read(ParseResult parsed, string key, string? end) =>
+        Of(key, end, parsed.GetValue(prefix), parsed.GetValue(fromKey));
+
+    public static KeyRange Of(string key, string? end, bool isPrefix, bool isFromKey)
+    {
+        byte[] start = Encoding.UTF8.GetBytes(key);
+        return (end, isPrefix, isFromKey) switch
+        {
+            (null, false, false) => KeyRange.Single(start),
+            (not null, false, false) => new KeyRange(start, Encoding.UTF8.GetBytes(end)),
+            (null, true, false) => KeyRange.Prefix(start),
+            (null, false, true) => start.Length == 0 ? KeyRange.All : KeyRange.From(start),
+            _ => throw CommandException.Usage(
+                "an end, --prefix and --from-key exclude each other",
+                "leave all but one out"
+            ),
+        };
+    }
 }

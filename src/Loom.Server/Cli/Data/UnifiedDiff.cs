@@ -1,6 +1,5 @@
 using DiffPlex;
 using DiffPlex.Model;
-using Google.Protobuf;
 using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Data;
@@ -14,7 +13,7 @@ internal static class UnifiedDiff
     private const int MaxLines = 10_000;
 
     /// <summary>The hunks, or one sentence for values that are not compared by line.</summary>
-    public static IEnumerable<string> Of(ByteString before, ByteString after)
+    public static IEnumerable<string> Of(ReadOnlyMemory<byte> before, ReadOnlyMemory<byte> after)
     {
         if (Text(before) is not { } old || Text(after) is not { } now)
         {
@@ -36,7 +35,7 @@ internal static class UnifiedDiff
     }
 
     /// <summary>Null: it is no text, or it has characters that would steer a terminal.</summary>
-    private static string? Text(ByteString value) =>
+    private static string? Text(ReadOnlyMemory<byte> value) =>
         DataWriter.TryText(value) is { } text
         && !text.Replace("\r\n", "\n", StringComparison.Ordinal).Any(c => char.IsControl(c) && c is not ('\n' or '\t'))
             ? text

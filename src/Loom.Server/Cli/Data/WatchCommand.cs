@@ -1,10 +1,9 @@
 using System.CommandLine;
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Data;
 
@@ -22,7 +21,7 @@ internal sealed class WatchCommand
     private readonly DurationOption retryFor = new(
         "--reconnect-for",
         "how long to look for another member when the watch breaks",
-        GoDuration.Write(ClusterClient.DefaultRetryFor)
+        GoDuration.Write(CommandClient.DefaultRetryFor)
     );
 
     public static Command Create(CommandLineOptions common)
@@ -38,17 +37,17 @@ internal sealed class WatchCommand
     private async Task<int> RunAsync(ParseResult parsed, CommandSession session)
     {
         (string[] own, Executable? program) = TrailingCommand.Read(parsed, most: 2, "loom watch KEY -- COMMAND");
-        (ByteString key, ByteString end) = range.Read(parsed, own[0], own.ElementAtOrDefault(1));
         long left = OptionValues.Positive(parsed, count) ?? long.MaxValue;
-        WatchCreateRequest request = new()
+        WatchQuery query = new(range.Read(parsed, own[0], own.ElementAtOrDefault(1)))
         {
-            Key = key,
-            RangeEnd = end,
-            StartRevision = OptionValues.Positive(parsed, revision) ?? 0,
-            PrevKv = parsed.GetValue(previous),
+            From = new Revision(OptionValues.Positive(parsed, revision) ?? 0),
+            PreviousValues = parsed.GetValue(previous),
         };
-        await using ClusterClient members = new(session.Client);
-        await using EventFeed feed = new(members, request) { RetryFor = retryFor.Read(parsed), Note = session.Note };
+        await using EventFeed feed = new(session.Client, query)
+        {
+            RetryFor = retryFor.Read(parsed),
+            Note = session.Note,
+        };
 
         // Only a command needs them. Else a signal ends the process, even while it waits for a reader of its output.
         using Signals signals = new(session, isWanted: program is not null);
@@ -57,9 +56,9 @@ internal sealed class WatchCommand
             // The feed returns every second, so a quiet watch also notices that its reader has gone.
             while (left > 0 && !session.Context.IsOutputClosed())
             {
-                foreach (Event change in await ReadAsync(feed, signals.Stop))
+                foreach (WatchEvent change in await ReadAsync(feed, signals.Stop))
                 {
-                    await HandleAsync(change, request.PrevKv, program, session, signals);
+                    await HandleAsync(change, query.PreviousValues, program, session, signals);
                     if (--left == 0)
                     {
                         break;
@@ -77,7 +76,7 @@ internal sealed class WatchCommand
         }
     }
 
-    private static async Task<IReadOnlyList<Event>> ReadAsync(EventFeed feed, CancellationToken stop)
+    private static async Task<IReadOnlyList<WatchEvent>> ReadAsync(EventFeed feed, CancellationToken stop)
     {
         try
         {
@@ -104,7 +103,7 @@ internal sealed class WatchCommand
     }
 
     private static async Task HandleAsync(
-        Event change,
+        WatchEvent change,
         bool withPrevious,
         Executable? program,
         CommandSession session,
@@ -122,25 +121,25 @@ internal sealed class WatchCommand
         }
         else
         {
-            string before = withPrevious ? "\t" + DataWriter.Printable(change.PrevKv?.Value ?? ByteString.Empty) : "";
+            string before = withPrevious ? "\t" + DataWriter.Printable(change.Previous?.Value ?? default) : "";
             session.Data.Line(
-                $"{EventText.Revision(change)}\t{EventText.Kind(change)}\t{DataWriter.Printable(change.Kv.Key)}\t{DataWriter.Printable(change.Kv.Value)}{before}"
+                $"{EventText.Revision(change)}\t{EventText.Kind(change)}\t{DataWriter.Printable(change.Pair.Key)}\t{DataWriter.Printable(change.Pair.Value)}{before}"
             );
         }
     }
 
-    private static async Task RunAsync(Executable program, Event change, CommandSession session, Signals signals)
+    private static async Task RunAsync(Executable program, WatchEvent change, CommandSession session, Signals signals)
     {
         Dictionary<string, string?> variables = new()
         {
             ["LOOM_WATCH_EVENT_TYPE"] = EventText.Kind(change),
             ["LOOM_WATCH_REVISION"] = EventText.Revision(change),
-            ["LOOM_WATCH_KEY"] = AsVariable(change.Kv.Key),
-            ["LOOM_WATCH_VALUE"] = EventText.IsPut(change) ? AsVariable(change.Kv.Value) : null,
-            ["LOOM_WATCH_PREVIOUS_VALUE"] = change.PrevKv is { } before ? AsVariable(before.Value) : null,
+            ["LOOM_WATCH_KEY"] = AsVariable(change.Pair.Key),
+            ["LOOM_WATCH_VALUE"] = EventText.IsPut(change) ? AsVariable(change.Pair.Value) : null,
+            ["LOOM_WATCH_PREVIOUS_VALUE"] = change.Previous is { } before ? AsVariable(before.Value) : null,
         };
         using ChildProcess child = signals.Start(() =>
-            ChildProcess.Start(program, variables, change.Kv.Value.Memory, session.Context)
+            ChildProcess.Start(program, variables, change.Pair.Value, session.Context)
         );
         int code = await child.Exited;
         signals.Stop.ThrowIfCancellationRequested();
@@ -148,13 +147,13 @@ internal sealed class WatchCommand
         {
             throw new CommandException(
                 code,
-                $"{program.Name} ended with exit code {code} for the key {DataWriter.Printable(change.Kv.Key)}",
-                $"to run it again for all events of that revision, watch with --rev {change.Kv.ModRevision}"
+                $"{program.Name} ended with exit code {code} for the key {DataWriter.Printable(change.Pair.Key)}",
+                $"to run it again for all events of that revision, watch with --rev {change.Pair.ModRevision.Number}"
             );
         }
     }
 
     /// <summary>Null: a variable cannot hold these bytes unchanged.</summary>
-    private static string? AsVariable(ByteString bytes) =>
+    private static string? AsVariable(ReadOnlyMemory<byte> bytes) =>
         bytes.Length <= MaxVariableBytes && !bytes.Span.Contains((byte)0) ? DataWriter.TryText(bytes) : null;
 }

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Google.Protobuf;
-using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 
@@ -52,10 +52,10 @@ internal static class AuditCommand
 
     private static async Task<int> RunAsync(CommandSession session, TextWriter output, ReadAuditRequest request)
     {
-        using AsyncServerStreamingCall<ReadAuditResponse> stream = await session.Client.StreamAsync(
+        using ResponseStream<ReadAuditResponse> stream = await session.Client.StreamAsync(
             (invoker, options) => new Audit.AuditClient(invoker).Read(request, options)
         );
-        while (!session.Context.IsOutputClosed() && await session.Client.NextAsync(stream) is { } response)
+        while (!session.Context.IsOutputClosed() && await stream.NextAsync() is { } response)
         {
             foreach (AuditEntry record in response.Records)
             {
@@ -76,12 +76,12 @@ internal static class AuditCommand
             ' ',
             [
                 .. record.Details.Select(detail => $"{detail.Name}={Printable(detail.Text)}"),
-                .. record.Written.Select(key => "+" + DataWriter.Printable(key)),
-                .. record.Deleted.Select(key => "-" + DataWriter.Printable(key)),
+                .. record.Written.Select(key => "+" + DataWriter.Printable(key.Memory)),
+                .. record.Deleted.Select(key => "-" + DataWriter.Printable(key.Memory)),
             ]
         );
         return $"{SinceOption.Text(record.TimeMicros)}\t{record.Revision}\t{who}\t{record.Operation}\t{what}";
     }
 
-    private static string Printable(string text) => DataWriter.Printable(ByteString.CopyFromUtf8(text));
+    private static string Printable(string text) => DataWriter.Printable(ByteString.CopyFromUtf8(text).Memory);
 }

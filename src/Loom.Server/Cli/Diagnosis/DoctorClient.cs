@@ -13,20 +13,20 @@ namespace Loom.Server.Cli.Diagnosis;
 /// </summary>
 /// <param name="session">Its endpoints and its user.</param>
 /// <param name="wait">For an endpoint's greeting, and for the responses of the members.</param>
-internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDisposable
+internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsyncDisposable
 {
     /// <summary>For a node that has just greeted, beyond the time for which it waits itself.</summary>
     private static readonly TimeSpan Slack = TimeSpan.FromSeconds(10);
 
     private readonly Visit[] visits =
     [
-        .. session.Client.Endpoints.Distinct().Select(address => new Visit(session.Client.Only(address, wait))),
+        .. session.Client.Endpoints.Distinct().Select(address => new Visit(session.Client.At([address], wait))),
     ];
 
     private Visit[] followed = [];
     private Visit? gatherer;
 
-    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller, is too old or is an observer.</exception>
+    /// <exception cref="CommandException">No endpoint gave facts, and one refused the caller or is an observer.</exception>
     public async Task<Observations> ObserveAsync()
     {
         ClusterReport? cluster = await GatherAsync(visits, null);
@@ -34,14 +34,14 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         {
             // These members may be the ones that are cut off. Only the others can say whether they work.
             // An observer has no facts of members at all.
-            NodeClient asked = gatherer!.Client;
+            CommandClient asked = gatherer!.Client;
             followed =
             [
                 .. cluster
                     .Members.Where(member => member.Facts is null)
                     .SelectMany(member => member.ClientUrls)
                     .Where(asked.MayFollow)
-                    .Select(url => new Visit(asked.Only(url, wait))),
+                    .Select(url => new Visit(asked.At([url], wait))),
             ];
             cluster = await GatherAsync(followed, cluster);
         }
@@ -64,11 +64,18 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
             (invoker, call) =>
                 new Examination.ExaminationClient(invoker).CollectAsync(
                     new CollectRequest { WaitMilliseconds = (uint)wait.TotalMilliseconds },
-                    call.WithDeadline(DateTime.UtcNow + wait + Slack)
-                )
+                    call
+                ),
+            wait + Slack
         );
 
-    public void Dispose() => Array.ForEach([.. visits, .. followed], visit => visit.Client.Dispose());
+    public async ValueTask DisposeAsync()
+    {
+        foreach (Visit visit in visits.Concat(followed))
+        {
+            await visit.Client.DisposeAsync();
+        }
+    }
 
     /// <summary>The members of the first, and for those without facts what the second has.</summary>
     internal static ClusterReport Join(ClusterReport first, ClusterReport second) =>
@@ -149,8 +156,9 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
                 (invoker, call) =>
                     new Examination.ExaminationClient(invoker).ExamineAsync(
                         new ExamineRequest { WaitMilliseconds = (uint)wait.TotalMilliseconds },
-                        call.WithDeadline(DateTime.UtcNow + wait + Slack)
-                    )
+                        call
+                    ),
+                wait + Slack
             );
             return ReportJson.Read(response.Facts.Span, ReportJson.Default.ClusterReport)
                 ?? throw CommandException.Failure(
@@ -170,13 +178,10 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         string address = visit.Facts.Address;
         if (failure.IsUnimplemented)
         {
-            failure = CommandException.Failure(
-                $"{address} is no Loom node, or its version has no doctor",
-                "name a newer member with --endpoints, or use: loom status"
-            );
+            failure = CommandException.Failure($"{address} is no node of Loom", "name a member with --endpoints");
         }
 
-        // These are about the caller or the node's version. They say nothing of the cluster's health.
+        // These are about the caller or the kind of server. They say nothing of the cluster's health.
         visit.Refusal = failure.ExitCode is ExitCode.Unreachable or ExitCode.NoQuorum ? null : failure;
         string problem =
             failure.IsTimeout ? $"{address} gave no response within {Words.Time(wait.TotalMilliseconds)}"
@@ -189,9 +194,9 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IDis
         };
     }
 
-    private sealed class Visit(NodeClient client)
+    private sealed class Visit(CommandClient client)
     {
-        public NodeClient Client => client;
+        public CommandClient Client => client;
 
         public EndpointReport Facts { get; set; } = new(client.Endpoints[0], EndpointState.Down);
 

@@ -17,15 +17,25 @@ internal static class DoctorCommand
             HelpName = "code,...",
             Description = "findings to leave out, also of the exit code (loom explain lists the codes)",
         };
+        Option<bool> hashes = new("--hashes")
+        {
+            Description =
+                "only compare the members' keys, which reads them all; exit code 9 if they differ, 8 if some cannot be compared",
+        };
         Command command = new(
             "doctor",
             "Examine disks, clocks, links, limits and certificates of all members; exit code 8 for a warning, 9 for a critical finding"
         );
-        command.AddOptions(wait, ignore);
+        command.AddOptions(wait, ignore, hashes);
         return common.SetAction(command, async (parsed, session) =>
         {
+            if (parsed.GetValue(hashes))
+            {
+                return await HashComparison.RunAsync(session);
+            }
+
             Check[] ignored = Ignored(parsed.GetValue(ignore) ?? []);
-            using DoctorClient doctor = new(session, wait.Read(parsed));
+            await using DoctorClient doctor = new(session, wait.Read(parsed));
             Observations seen = await doctor.ObserveAsync();
             DoctorReport report = new(
                 seen,

@@ -28,8 +28,8 @@ internal sealed record AuditOutput(
             record.Operation,
             new NamedValues(record.Details.Select(detail => (detail.Name, JsonValue.Create(detail.Text)))),
             [
-                .. record.Written.Select(key => KeyOutput.Of(key, "put")),
-                .. record.Deleted.Select(key => KeyOutput.Of(key, "delete")),
+                .. record.Written.Select(key => KeyOutput.Of(key.Memory, "put")),
+                .. record.Deleted.Select(key => KeyOutput.Of(key.Memory, "delete")),
             ]
         );
 }

@@ -15,7 +15,7 @@ internal static class OnlineReport
     /// <exception cref="CommandException">No endpoint responds, or the caller is refused.</exception>
     public static async Task<bool> AddAsync(ReportArchive archive, CommandSession session, TimeSpan wait)
     {
-        using DoctorClient doctor = new(session, wait);
+        await using DoctorClient doctor = new(session, wait);
         Observations seen = await doctor.ObserveAsync();
         DoctorReport report = new(seen, AspNetCore.Doctor.Diagnosis.Of(seen));
         if (report.Exit == ExitCode.Unreachable)

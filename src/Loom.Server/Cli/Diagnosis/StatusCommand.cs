@@ -71,7 +71,7 @@ internal static class StatusCommand
         {
             try
             {
-                using NodeClient client = session.Client.Only(url, MemberTimeout);
+                await using CommandClient client = session.Client.At([url], MemberTimeout);
                 ClusterStatusResponse own = await client.ReadAsync(
                     (invoker, call) => new ClusterService(invoker).StatusAsync(new(), call)
                 );

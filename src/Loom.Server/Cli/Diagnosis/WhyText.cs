@@ -33,7 +33,7 @@ internal static class WhyText
 
     private static void Write(DataWriter data, SlowWrite write)
     {
-        string key = write.Key.IsEmpty ? "" : " " + DataWriter.Printable(write.Key);
+        string key = write.Key.IsEmpty ? "" : " " + DataWriter.Printable(write.Key.Memory);
         data.Line(
             $"{Time(write.DurationMs)}: {write.Operation}{key} ({write.Size} bytes) on {write.Member} at {Began(write)}"
         );
@@ -94,7 +94,7 @@ internal static class WhyText
             write.DurationMs.ToString("0.0", CultureInfo.InvariantCulture),
             write.Member,
             write.Operation,
-            DataWriter.Printable(write.Key),
+            DataWriter.Printable(write.Key.Memory),
             write.Cause,
             write.CauseMember,
             write.Explanation,

@@ -7,7 +7,7 @@ namespace Loom.Server.Cli.Import;
 /// Stops all writes of etcd, with its alarm CORRUPT. NOSPACE would let deletes and the ends of leases pass.
 /// The alarm's id names the cluster and the run. So no run lifts the fence of a later one, or of another cluster.
 /// </summary>
-internal sealed class EtcdFence(RetryingClient client, ulong cluster, long run)
+internal sealed class EtcdFence(ImportCalls client, ulong cluster, long run)
 {
     private const int RunBits = 24;
 
@@ -42,8 +42,7 @@ internal sealed class EtcdFence(RetryingClient client, ulong cluster, long run)
     /// <summary>Also after Ctrl-C. False: etcd did not confirm it.</summary>
     public async Task<bool> TryLiftOwnAsync()
     {
-        NodeClient known = client.Current;
-        using NodeClient last = new(known.Endpoints, known.Tls, known.Login, known.Timeout, CancellationToken.None);
+        await using CommandClient last = client.Client.At(client.Client.Endpoints, stop: CancellationToken.None);
         try
         {
             await AlarmAsync(last, AlarmRequest.Types.AlarmAction.Deactivate, own);
@@ -55,7 +54,7 @@ internal sealed class EtcdFence(RetryingClient client, ulong cluster, long run)
         }
     }
 
-    private static Task<AlarmResponse> AlarmAsync(NodeClient one, AlarmRequest.Types.AlarmAction action, ulong id) =>
+    private static Task<AlarmResponse> AlarmAsync(CommandClient one, AlarmRequest.Types.AlarmAction action, ulong id) =>
         one.ReadAsync(
             (invoker, call) =>
                 new Maintenance.MaintenanceClient(invoker).AlarmAsync(

@@ -9,7 +9,7 @@ internal sealed class EtcdFollower(EtcdSource source, ImportTarget target, long 
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    private readonly EtcdWatch watch = new(source.Client, revision, session.CancellationToken);
+    private readonly EtcdWatch watch = new(source.Client, revision);
     private long proven = revision;
     private uint sum;
 

@@ -1,21 +1,21 @@
 using Google.Protobuf;
-using Grpc.Core;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Import;
 
 /// <summary>What an import reads of a running etcd.</summary>
-internal sealed class EtcdSource(RetryingClient client, CommandSession session)
+internal sealed class EtcdSource(ImportCalls client, CommandSession session)
 {
     private const int LeasesAtOnce = 32;
     private static readonly ByteString Least = ByteString.CopyFrom(0);
 
-    public RetryingClient Client => client;
+    public ImportCalls Client => client;
 
     /// <summary>Linearizable: the member that responds has everything up to the header's revision.</summary>
-    public async Task<ResponseHeader> HeaderAsync() => (await client.RunAsync(one => one.RangeAsync(Probe(0)))).Header;
+    public async Task<ResponseHeader> HeaderAsync() => (await client.RunAsync(one => RangeAsync(one, Probe(0)))).Header;
 
     /// <summary>The number of keys at a revision; null: it is compacted.</summary>
     public async Task<long?> CountAsync(long revision)
@@ -46,14 +46,14 @@ internal sealed class EtcdSource(RetryingClient client, CommandSession session)
         client.RunAsync(async one =>
         {
             // So the member does not lag behind what an earlier run has imported.
-            await one.RangeAsync(Probe(0));
-            using AsyncServerStreamingCall<SnapshotResponse> call = await one.StreamAsync(
+            await ReachAsync(one);
+            using ResponseStream<SnapshotResponse> call = await one.StreamAsync(
                 (invoker, options) => new Maintenance.MaintenanceClient(invoker).Snapshot(new(), options)
             );
             SnapshotFile file = SnapshotFile.Temporary($"the snapshot of {one.LastEndpoint}");
             try
             {
-                for (long length = 0; await one.NextAsync(call) is { } part; length += part.Blob.Length)
+                for (long length = 0; await call.NextAsync() is { } part; length += part.Blob.Length)
                 {
                     await RandomAccess.WriteAsync(file.Handle, part.Blob.Memory, length);
                     double share = length / Math.Max(1.0, length + (double)part.RemainingBytes);
@@ -108,6 +108,12 @@ internal sealed class EtcdSource(RetryingClient client, CommandSession session)
         }
     }
 
+    /// <summary>Returns when the client's server has a leader, and all that was acknowledged until now.</summary>
+    public static Task ReachAsync(CommandClient etcd) => RangeAsync(etcd, Probe(0));
+
+    private static Task<RangeResponse> RangeAsync(CommandClient etcd, RangeRequest request) =>
+        etcd.ReadAsync((invoker, call) => new KV.KVClient(invoker).RangeAsync(request, call));
+
     private static RangeRequest Probe(long revision) =>
         new()
         {
@@ -125,7 +131,7 @@ internal sealed class EtcdSource(RetryingClient client, CommandSession session)
     {
         try
         {
-            return await client.RunAsync(one => one.RangeAsync(request));
+            return await client.RunAsync(one => RangeAsync(one, request));
         }
         catch (CommandException exception) when (exception.Message == EtcdError.Compacted)
         {

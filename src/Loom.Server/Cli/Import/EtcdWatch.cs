@@ -1,9 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Client;
-using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Import;
 
@@ -11,10 +9,9 @@ namespace Loom.Server.Cli.Import;
 /// All changes of etcd above a revision, in whole revisions. It is read only when a change is known to exist, so silence
 /// is a failure. Meanwhile HTTP/2's flow control bounds what waits.
 /// </summary>
-internal sealed class EtcdWatch(RetryingClient client, long revision, CancellationToken cancellationToken) : IDisposable
+internal sealed class EtcdWatch(ImportCalls client, long revision) : IDisposable
 {
-    private GrpcChannel? channel;
-    private AsyncDuplexStreamingCall<WatchRequest, WatchResponse>? call;
+    private ResponseStream<WatchResponse>? call;
 
     /// <summary>All changes up to here were returned.</summary>
     public long Revision { get; private set; } = revision;
@@ -26,36 +23,36 @@ internal sealed class EtcdWatch(RetryingClient client, long revision, Cancellati
             try
             {
                 call ??= await OpenAsync(one);
-                return await ReadAsync(call.ResponseStream, one.Timeout);
+                return await ReadAsync(call);
             }
-            catch (Exception exception) when (exception is RpcException or TimeoutException or CommandException)
+            catch (CommandException)
             {
                 Dispose();
-                cancellationToken.ThrowIfCancellationRequested();
-                throw exception as CommandException
-                    ?? new CommandException(ExitCode.Unreachable, "the watch of etcd broke off");
+                throw;
             }
         });
 
     public void Dispose()
     {
         call?.Dispose();
-        channel?.Dispose();
-        (call, channel) = (null, null);
+        call = null;
     }
 
-    private async Task<AsyncDuplexStreamingCall<WatchRequest, WatchResponse>> OpenAsync(NodeClient one)
+    /// <summary>Sends the one request of the stream. A failure of that also ends the responses.</summary>
+    private static AsyncServerStreamingCall<WatchResponse> Begin(
+        AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watch,
+        WatchCreateRequest request
+    )
     {
-        // Finds a member that has a leader.
-        await one.RangeAsync(new() { Key = ByteString.CopyFrom(0) });
-        string endpoint = one.LastEndpoint!;
-        channel = NodeClient.Open(endpoint, one.Tls, one.Timeout);
-        CallInvoker invoker = await one.InvokerAsync(
-            channel,
-            endpoint,
-            new(deadline: DateTime.UtcNow + one.Timeout, cancellationToken: cancellationToken)
-        );
-        call = new Watch.WatchClient(invoker).Watch(cancellationToken: cancellationToken);
+        _ = watch
+            .RequestStream.WriteAsync(new() { CreateRequest = request })
+            .ContinueWith(static sent => sent.Exception, TaskScheduler.Default);
+        return new(watch.ResponseStream, watch.ResponseHeadersAsync, watch.GetStatus, watch.GetTrailers, watch.Dispose);
+    }
+
+    private async Task<ResponseStream<WatchResponse>> OpenAsync(CommandClient one)
+    {
+        await EtcdSource.ReachAsync(one);
 
         // From the last known revision: a compaction at the next one may have dropped its deletes without a word.
         WatchCreateRequest all = new()
@@ -65,18 +62,14 @@ internal sealed class EtcdWatch(RetryingClient client, long revision, Cancellati
             StartRevision = Revision,
             Fragment = true,
         };
-        await call
-            .RequestStream.WriteAsync(new() { CreateRequest = all }, cancellationToken)
-            .WaitAsync(one.Timeout, cancellationToken);
-        return call;
+        return await one.StreamAsync((invoker, options) => Begin(new Watch.WatchClient(invoker).Watch(options), all));
     }
 
-    private async Task<List<Event>?> ReadAsync(IAsyncStreamReader<WatchResponse> responses, TimeSpan timeout)
+    private async Task<List<Event>?> ReadAsync(ResponseStream<WatchResponse> responses)
     {
         List<Event> events = [];
-        while (await responses.MoveNext(cancellationToken).WaitAsync(timeout, cancellationToken))
+        while (await responses.NextAsync() is { } response)
         {
-            WatchResponse response = responses.Current;
             if (response.CompactRevision > 0)
             {
                 return null;
@@ -100,6 +93,6 @@ internal sealed class EtcdWatch(RetryingClient client, long revision, Cancellati
             }
         }
 
-        throw new TimeoutException();
+        throw CommandException.Unreachable("the watch of etcd broke off", null);
     }
 }

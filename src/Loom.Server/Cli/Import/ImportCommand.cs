@@ -35,7 +35,7 @@ internal static class ImportCommand
         };
         return common.SetAction(command, async (parsed, session) =>
         {
-            using RetryingClient client = new(session.Client, session);
+            ImportCalls client = new(session.Client, session);
             ImportTarget target = new(client);
             (string? path, string? etcd) = (parsed.GetValue(file), parsed.GetValue(from));
             (bool isSwitch, bool skips) = (parsed.GetValue(switches), parsed.GetValue(skipHash));
@@ -97,13 +97,13 @@ internal static class ImportCommand
         Connection connection = from.Contains(':', StringComparison.Ordinal)
             ? new() { Endpoints = from }
             : new ContextFile(session.Context.Environment).Read().Find(from);
-        using NodeClient etcd = CommandLineOptions.Connect(
+        await using CommandClient etcd = CommandLineOptions.Connect(
             connection,
             session.Context,
             session.Client.Timeout,
             session.CancellationToken
         );
-        using RetryingClient client = new(etcd, session);
+        ImportCalls client = new(etcd, session);
         EtcdFence fence = new(client, (await target.StatusAsync()).ClusterId, target.Run);
         LiveImport import = new(new EtcdSource(client, session), fence, target, session);
         try

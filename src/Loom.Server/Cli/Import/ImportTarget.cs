@@ -10,7 +10,7 @@ using ImportService = Loom.AspNetCore.Admin.Protos.Import.ImportClient;
 namespace Loom.Server.Cli.Import;
 
 /// <summary>The cluster of Loom, for one run of an import. It gathers records into steps, and has one step under way.</summary>
-internal sealed class ImportTarget(RetryingClient client)
+internal sealed class ImportTarget(ImportCalls client)
 {
     /// <summary>What a step takes beside its records, with the longest name of a caller.</summary>
     public const int FrameBytes = 512;
@@ -23,7 +23,7 @@ internal sealed class ImportTarget(RetryingClient client)
     private int bytes;
     private int maxBytes;
 
-    public RetryingClient Client => client;
+    public ImportCalls Client => client;
 
     public long Run { get; } = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(8));
 
@@ -62,7 +62,7 @@ internal sealed class ImportTarget(RetryingClient client)
         catch (CommandException exception) when (exception.IsUnimplemented)
         {
             throw CommandException.Usage(
-                $"{string.Join(',', client.Current.Endpoints)} is no node of Loom, or an older one. Nothing was changed",
+                $"{string.Join(',', client.Client.Endpoints)} is no node of Loom. Nothing was changed",
                 "name Loom with --endpoints, and etcd with --from"
             );
         }
@@ -150,10 +150,8 @@ internal sealed class ImportTarget(RetryingClient client)
     {
         HashKVResponse response = await client.CallAsync(
             (invoker, call) =>
-                new Maintenance.MaintenanceClient(invoker).HashKVAsync(
-                    new HashKVRequest { Revision = revision },
-                    call.WithDeadline(DateTime.UtcNow + TimeSpan.FromMinutes(10))
-                )
+                new Maintenance.MaintenanceClient(invoker).HashKVAsync(new HashKVRequest { Revision = revision }, call),
+            TimeSpan.FromMinutes(10)
         );
         return response.Hash;
     }

@@ -145,7 +145,7 @@ internal sealed class CertsCommands(CommandLineOptions common)
     }
 
     private Command WithFolder(Command command, bool mustExist, Action<ParseResult, CommandSession, string> action) =>
-        common.SetAction(command, (parsed, session) => LocalFiles.RunAsync(() =>
+        common.SetLocalAction(command, (parsed, session) => LocalFiles.RunAsync(() =>
             {
                 string path = parsed.GetValue(directory)!;
                 Check(path, mustExist);

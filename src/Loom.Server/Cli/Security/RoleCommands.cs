@@ -67,7 +67,7 @@ internal sealed class RoleCommands(CommandLineOptions common)
         range.AddTo(command);
         return common.SetAction(command, async (parsed, session) =>
         {
-            (ByteString key, ByteString end) = range.Read(parsed);
+            (ByteString key, ByteString end) = OnWire(range.Read(parsed));
             int kind = Array.IndexOf(RolePermissions.Accesses, parsed.GetValue(access));
             AuthRoleGrantPermissionRequest request = new()
             {
@@ -104,7 +104,7 @@ internal sealed class RoleCommands(CommandLineOptions common)
         range.AddTo(command);
         return common.SetAction(command, (parsed, session) =>
         {
-            (ByteString key, ByteString end) = range.Read(parsed);
+            (ByteString key, ByteString end) = OnWire(range.Read(parsed));
             AuthRoleRevokePermissionRequest request = new()
             {
                 Role = parsed.GetValue(role),
@@ -127,4 +127,7 @@ internal sealed class RoleCommands(CommandLineOptions common)
         command.Add(role);
         return common.SetAction(command, (parsed, session) => action(session, parsed.GetValue(role)!));
     }
+
+    private static (ByteString Key, ByteString End) OnWire(Store.KeyRange keys) =>
+        (ByteString.CopyFrom(keys.Start.Span), ByteString.CopyFrom(keys.End.Span));
 }

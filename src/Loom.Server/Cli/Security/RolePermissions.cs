@@ -57,21 +57,21 @@ internal sealed record RolePermissions(string Name, IReadOnlyList<Permission> Pe
         return new(
             Accesses[(int)permission.PermType],
             range,
-            DataWriter.TryText(key),
-            DataWriter.TryBinary(key),
-            end is null ? null : DataWriter.TryText(end),
-            end is null ? null : DataWriter.TryBinary(end)
+            DataWriter.TryText(key.Memory),
+            DataWriter.TryBinary(key.Memory),
+            end is null ? null : DataWriter.TryText(end.Memory),
+            end is null ? null : DataWriter.TryBinary(end.Memory)
         );
     }
 
     private static string Text(Permission permission)
     {
         (string range, ByteString key) = Shape(permission);
-        string first = key.IsEmpty ? "''" : DataWriter.Printable(key);
+        string first = key.IsEmpty ? "''" : DataWriter.Printable(key.Memory);
         return range switch
         {
             "key" => first,
-            "range" => $"{first} {DataWriter.Printable(permission.RangeEnd)}",
+            "range" => $"{first} {DataWriter.Printable(permission.RangeEnd.Memory)}",
             _ => $"{first} --{range}",
         };
     }

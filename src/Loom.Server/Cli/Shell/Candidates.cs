@@ -35,7 +35,8 @@ internal static class Candidates
             // It has a parser of its own, and none of the options of the client commands.
             return SettingTable
                 .All.Where(setting => setting.Use == SettingUse.Works && typed.StartsWith('-'))
-                .Select(setting => ("--" + setting.Name, (string?)setting.Help));
+                .Select(setting => ("--" + setting.Name, (string?)setting.Help))
+                .Concat(typed.StartsWith('-') ? [("--check", ServeCommand.CheckHelp)] : []);
         }
 
         if (before.Contains("--"))

@@ -29,7 +29,7 @@ internal sealed record Connection
     private IEnumerable<string> Urls =>
         (Endpoints ?? "")
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            .Select(one => NodeClient.Address(one, (Cacert ?? Cert) is not null || InsecureSkipTlsVerify == true))
+            .Select(one => Client.Endpoints.Address(one, (Cacert ?? Cert) is not null || InsecureSkipTlsVerify == true))
             .Select(url => url.TrimEnd('/'));
 
     /// <summary>This source, with the files of a client's folder of <c>loom certs</c> where it is silent.</summary>

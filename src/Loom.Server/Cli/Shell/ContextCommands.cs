@@ -70,7 +70,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
         Argument<string?> name = Known("the context", ArgumentArity.ZeroOrOne);
         Option<bool> none = new("--none") { Description = "have no current context" };
         Command command = new("use", "Make a context the current one") { name, none };
-        return common.SetAction(command, async (parsed, session) =>
+        return common.SetLocalAction(command, async (parsed, session) =>
         {
             string? chosen = parsed.GetValue(name);
             if (chosen is null != parsed.GetValue(none))
@@ -98,7 +98,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     private Command List()
     {
         Command command = new("list", "List the contexts; * marks the current one");
-        return common.SetAction(command, (_, session) =>
+        return common.SetLocalAction(command, (_, session) =>
         {
             ContextList list = file.Read();
             session.Data.Records(
@@ -141,7 +141,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     {
         Argument<string?> name = Known("the context", ArgumentArity.ExactlyOne);
         Command command = new("remove", "Forget a context; the cluster is not changed") { name };
-        return common.SetAction(command, async (parsed, session) =>
+        return common.SetLocalAction(command, async (parsed, session) =>
         {
             string removed = parsed.GetValue(name)!;
             bool wasCurrent = false;
@@ -154,7 +154,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
             });
             if (wasCurrent)
             {
-                session.Note($"note: no context is current now, so commands go to {NodeClient.DefaultEndpoint}");
+                session.Note($"note: no context is current now, so commands go to {Endpoints.Default}");
             }
 
             return ExitCode.Ok;
@@ -186,7 +186,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     /// <summary>Checks the flags as a command would, and makes them independent of the current directory.</summary>
     private static Connection ToKeep(Connection flags)
     {
-        _ = NodeClient.ParseEndpoints(flags.Endpoints ?? "");
+        _ = Endpoints.Parse(flags.Endpoints ?? "");
         _ = ClientTls.Of(flags.Cacert ?? "", flags.Cert ?? "", flags.Key ?? "", skipVerify: false);
         _ = Login.Of(flags.User ?? "", flags.Password ?? "", _ => "");
         static string? Full(string? path) => path is null ? null : Path.GetFullPath(path);
@@ -208,7 +208,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     private static (string Name, string? Text)[] Facts(string? name, Connection connection) =>
         [
             ("context", name),
-            ("endpoints", connection.Endpoints ?? NodeClient.DefaultEndpoint),
+            ("endpoints", connection.Endpoints ?? Endpoints.Default),
             ("cacert", connection.Cacert),
             ("cert", connection.Cert),
             ("key", connection.Key),
@@ -220,7 +220,7 @@ internal sealed class ContextCommands(CommandLineOptions common, CommandContext 
     private static ContextOutput Json(string? name, Connection connection, bool? isCurrent) =>
         new(
             name,
-            NodeClient.ParseEndpoints(connection.Endpoints ?? NodeClient.DefaultEndpoint),
+            Endpoints.Parse(connection.Endpoints ?? Endpoints.Default),
             connection.Cacert,
             connection.Cert,
             connection.Key,

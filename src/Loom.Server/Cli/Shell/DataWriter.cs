@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
-using Google.Protobuf;
 using Spectre.Console;
 
 namespace Loom.Server.Cli.Shell;
@@ -77,7 +76,8 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         output.WriteLine(Mode == OutputMode.Plain ? $"{name}\t{text}" : $"{name, -11} {text}");
 
     /// <summary>The exact bytes of a value, and a line end.</summary>
-    public void Raw(ByteString value) => output.WriteLine(TryText(value) ?? Encoding.Latin1.GetString(value.Span));
+    public void Raw(ReadOnlyMemory<byte> value) =>
+        output.WriteLine(TryText(value) ?? Encoding.Latin1.GetString(value.Span));
 
     /// <summary>A wide table gets no frame: a frame that is fitted to the terminal would squeeze its columns.</summary>
     public void Table(IReadOnlyList<string> headers, IReadOnlyList<IReadOnlyList<string>> rows, bool isWide = false)
@@ -136,7 +136,7 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
     /// <summary>
     /// Text for people and lines: control characters and bytes that are no UTF-8 as \xNN, so that a line stays a line.
     /// </summary>
-    public static string Printable(ByteString bytes)
+    public static string Printable(ReadOnlyMemory<byte> bytes)
     {
         string? text = TryText(bytes);
         if (text is not null && !text.Any(char.IsControl))
@@ -145,15 +145,16 @@ internal sealed class DataWriter(TextWriter output, OutputMode mode, bool isTerm
         }
 
         return text is null
-            ? string.Concat(bytes.Select(b => b is >= 0x20 and < 0x7F ? ((char)b).ToString() : $"\\x{b:x2}"))
+            ? string.Concat(bytes.ToArray().Select(b => b is >= 0x20 and < 0x7F ? ((char)b).ToString() : $"\\x{b:x2}"))
             : string.Concat(text.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : c.ToString()));
     }
 
     /// <summary>Null: the bytes are UTF-8.</summary>
-    public static byte[]? TryBinary(ByteString bytes) => Utf8.IsValid(bytes.Span) ? null : bytes.ToByteArray();
+    public static byte[]? TryBinary(ReadOnlyMemory<byte> bytes) => Utf8.IsValid(bytes.Span) ? null : bytes.ToArray();
 
     /// <summary>Null: the bytes are not UTF-8.</summary>
-    public static string? TryText(ByteString bytes) => Utf8.IsValid(bytes.Span) ? bytes.ToStringUtf8() : null;
+    public static string? TryText(ReadOnlyMemory<byte> bytes) =>
+        Utf8.IsValid(bytes.Span) ? Encoding.UTF8.GetString(bytes.Span) : null;
 
     /// <summary>A message of gRPC has an empty string in place of null.</summary>
     public static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;

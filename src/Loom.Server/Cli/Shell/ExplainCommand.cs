@@ -75,7 +75,7 @@ internal static class ExplainCommand
         };
         code.CompletionSources.Add(_ => Listed.Select(one => one.Code));
         Command command = new("explain", "Explain an error code, a finding of the doctor, or an exit code") { code };
-        return common.SetAction(command, (parsed, session) =>
+        return common.SetLocalAction(command, (parsed, session) =>
         {
             if (parsed.GetValue(code) is { } asked)
             {

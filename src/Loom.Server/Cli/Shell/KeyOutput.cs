@@ -1,10 +1,8 @@
-using Google.Protobuf;
-
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>A key in a list. In the audit feed, its change is "put" or "delete".</summary>
 internal sealed record KeyOutput(string? Key, byte[]? KeyBase64, string? Change)
 {
-    public static KeyOutput Of(ByteString key, string? change = null) =>
+    public static KeyOutput Of(ReadOnlyMemory<byte> key, string? change = null) =>
         new(DataWriter.TryText(key), DataWriter.TryBinary(key), change);
 }

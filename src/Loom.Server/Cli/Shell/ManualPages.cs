@@ -87,6 +87,7 @@ internal sealed class ManualPages(Command root, string date)
         page.Paragraph(
             "Each setting is a flag (--data-dir), a variable (LOOM_DATA_DIR, then ETCD_DATA_DIR) or a key in --config-file. The first of these wins."
         );
+        page.Paragraph(ServeCommand.CheckHelp);
         page.Paragraph("On SIGTERM the node transfers leadership, finishes the calls that it has taken, and ends.");
         Items(page, "SETTINGS", SettingTable.All.Where(s => s.Use == SettingUse.Works).Select(Describe));
         Items(

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Shell;
 
@@ -20,8 +20,8 @@ internal sealed record PairOutput(
             DataWriter.TryBinary(pair.Key),
             keysOnly ? null : DataWriter.TryText(pair.Value),
             keysOnly ? null : DataWriter.TryBinary(pair.Value),
-            pair.CreateRevision,
-            pair.ModRevision,
+            pair.CreateRevision.Number,
+            pair.ModRevision.Number,
             pair.Version,
             pair.Lease
         );

@@ -1,13 +1,13 @@
 using System.Security.Authentication;
 using Grpc.Core;
 using Loom.Client.Options;
+using Loom.Server.Errors;
+using Loom.Store;
 
 namespace Loom.Server.Cli.Client;
 
-/// <summary>
-/// What a failed TLS connection says, in words: such calls never reached the server, whatever the call was.
-/// </summary>
-internal static class TlsFailure
+/// <summary>Says why no endpoint was reached, and what to do. Nothing of the command was sent then.</summary>
+internal static class ConnectionFailure
 {
     /// <summary>
     /// OpenSSL's texts of the alerts by which a server refuses a client's certificate. With TLS 1.3 they come when the
@@ -24,13 +24,55 @@ internal static class TlsFailure
         "unsupported certificate",
     ];
 
-    /// <summary>Null: the failure is none of TLS.</summary>
-    /// <param name="exception">Of the call.</param>
-    /// <param name="write">Only what certainly never reached the server may be said of a write.</param>
-    /// <param name="endpoint">As the user wrote it.</param>
-    public static CommandException? Translate(RpcException exception, bool write, string endpoint)
+    /// <param name="none">Why the client has found no server.</param>
+    /// <param name="endpoints">As the user wrote them.</param>
+    public static CommandException Translate(LoomException none, IReadOnlyList<string> endpoints)
     {
-        foreach (Exception inner in RpcFailure.Causes(exception))
+        if (none.Code == LoomErrorCode.Failed)
+        {
+            return CommandException.Failure(
+                "the next endpoint belongs to another cluster than the member at which the command began",
+                "name only members of one cluster; after a restore, read the keys again and start the command again"
+            );
+        }
+
+        CommandException first =
+            none.InnerException is TimeoutException
+                ? new CommandException(
+                    ExitCode.Unreachable,
+                    $"{endpoints[0]} gave no response in time (--timeout), so nothing was sent",
+                    "the node may be busy, or the network may drop packets; raise --timeout, or name another with --endpoints"
+                )
+                {
+                    IsTimeout = true,
+                }
+                : OfTls(none, endpoints[0])
+                    ?? CommandException.Unreachable(
+                        $"{endpoints[0]} cannot be reached",
+                        "start a node with: loom serve, or name another with --endpoints host:port (or LOOM_ENDPOINTS)"
+                    );
+        return endpoints.Count == 1
+            ? first
+            : CommandException.Unreachable($"none of {string.Join(", ", endpoints)} can be reached", first.Fix);
+    }
+
+    /// <summary>The exception and all that led to it, the outermost first.</summary>
+    public static IEnumerable<Exception> Causes(Exception? exception)
+    {
+        for (
+            ;
+            exception is not null;
+            exception = (exception as RpcException)?.Status.DebugException ?? exception.InnerException
+        )
+        {
+            yield return exception;
+        }
+    }
+
+    /// <summary>Null: the failure is none of TLS.</summary>
+    private static CommandException? OfTls(LoomException exception, string endpoint)
+    {
+        foreach (Exception inner in Causes(exception))
         {
             if (
                 Array.Find(Refusals, text =>
@@ -46,18 +88,17 @@ internal static class TlsFailure
             }
         }
 
-        // The handler sends nothing of a request on a connection that never came about.
         if (
-            exception.Status.DebugException?.Message.Contains(
-                "HTTP/2 connection could not be established",
-                StringComparison.Ordinal
-            ) == true
+            Causes(exception)
+                .Any(inner =>
+                    inner.Message.Contains("HTTP/2 connection could not be established", StringComparison.Ordinal)
+                )
         )
         {
             return Ended(endpoint);
         }
 
-        foreach (Exception inner in RpcFailure.Causes(exception))
+        foreach (Exception inner in Causes(exception))
         {
             switch (inner)
             {
@@ -89,7 +130,7 @@ internal static class TlsFailure
                         or HttpRequestError.ResponseEnded
                         or HttpRequestError.HttpProtocolError
                         or HttpRequestError.InvalidResponse
-                } when !write:
+                }:
                     return Ended(endpoint);
             }
         }

@@ -1,25 +1,15 @@
-using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Client;
-using Loom.Server.Cli.Diagnosis;
+using Loom.Server.Cli.Cluster;
 using Loom.Server.Errors;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
-namespace Loom.Server.Cli.Cluster;
+namespace Loom.Server.Cli.Diagnosis;
 
-/// <summary><c>loom member hash</c>: which members hold the same keys and history.</summary>
-internal static class HashCommand
+/// <summary><c>loom doctor --hashes</c>: which members hold the same keys and history.</summary>
+internal static class HashComparison
 {
-    public static Command Create(CommandLineOptions common) =>
-        common.SetAction(
-            new(
-                "hash",
-                "Compare the members' keys by a hash; exit code 9 if they differ, 8 if some cannot be compared"
-            ),
-            RunAsync
-        );
-
-    private static async Task<int> RunAsync(ParseResult parsed, CommandSession session)
+    public static async Task<int> RunAsync(CommandSession session)
     {
         StatusSurvey survey = await StatusSurvey.TakeAsync(session);
         ulong asked = (await StatusCommand.FirstAsync(session)).MemberId;
@@ -69,7 +59,7 @@ internal static class HashCommand
         {
             try
             {
-                using NodeClient client = session.Client.Only(url, session.Client.Timeout);
+                await using CommandClient client = session.Client.At([url]);
                 Wire.HashKVResponse own = await client.ReadAsync(
                     (invoker, call) =>
                         new Wire.Maintenance.MaintenanceClient(invoker).HashKVAsync(new() { Revision = revision }, call)

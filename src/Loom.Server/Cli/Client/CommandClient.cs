@@ -1,0 +1,187 @@
+using Grpc.Core;
+using Loom.Client.Calls;
+using Loom.Client.Connections;
+using Loom.Client.Options;
+using Loom.Client.Translation;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Client;
+
+/// <summary>
+/// Loom.Client for one command, with its errors in the words of the command line. It calls only the endpoints that the
+/// user has named. It reports a failure at once, until the command calls <see cref="KeepTryingAsync"/>.
+/// </summary>
+internal sealed class CommandClient : IAsyncDisposable
+{
+    /// <summary>How long a command that runs for long looks for a member, unless the user says otherwise.</summary>
+    public static readonly TimeSpan DefaultRetryFor = TimeSpan.FromMinutes(5);
+
+    private readonly ClientCore core;
+    private readonly Credentials credentials;
+    private readonly LoomClient store;
+    private readonly CancellationToken interrupted;
+
+    public CommandClient(
+        IReadOnlyList<string> endpoints,
+        ClientTls tls,
+        Credentials credentials,
+        TimeSpan timeout,
+        CancellationToken interrupted
+    )
+    {
+        (Endpoints, Tls, this.credentials, this.interrupted) = (endpoints, tls, credentials, interrupted);
+        LoomClientOptions options = new()
+        {
+            Endpoints = [.. endpoints.Select(endpoint => Client.Endpoints.Address(endpoint, tls.IsAsked))],
+            FollowMembers = false,
+            RequestTimeout = timeout,
+        };
+        core = new ClientCore(new ClientSettings(options) { IsForCommand = true, Handshakes = tls.Handshakes });
+        core.Runner.MayRetry = false;
+        store = new LoomClient(new CallerCalls(core, credentials, isView: false));
+    }
+
+    /// <summary>As the user wrote them.</summary>
+    public IReadOnlyList<string> Endpoints { get; }
+
+    public ClientTls Tls { get; }
+
+    /// <summary>How long one call may take: <c>--timeout</c>.</summary>
+    public TimeSpan Timeout => core.Settings.RequestTimeout;
+
+    /// <summary>The endpoint that was called last.</summary>
+    public string? LastEndpoint { get; private set; }
+
+    /// <summary>Why the last search has found no server. Null: there is one, or the first search is under way.</summary>
+    public LoomException? NoServer => core.Servers is { Server: null } servers ? servers.Failure : null;
+
+    /// <summary>A client of the same user for other endpoints. The caller disposes of it.</summary>
+    public CommandClient At(
+        IReadOnlyList<string> endpoints,
+        TimeSpan? timeout = null,
+        CancellationToken? stop = null
+    ) => new(endpoints, Tls, credentials.Lend(), timeout ?? Timeout, stop ?? interrupted);
+
+    /// <summary>
+    /// Whether this client may call an address that a member has named. A password or a token that was given for TLS
+    /// never goes to a port without it.
+    /// </summary>
+    public bool MayFollow(string url) =>
+        ClientSettings.UrlOf(url, Tls.IsAsked)?.Scheme is var scheme
+        && (scheme == "https" || (scheme == "http" && !(credentials.HasPassword && IsSecure(LastEndpoint!))));
+
+    public bool IsSecure(string endpoint) => ClientSettings.IsSecure(ClientSettings.UrlOf(endpoint, Tls.IsAsked)!);
+
+    /// <summary>Runs reads of the store.</summary>
+    /// <exception cref="CommandException">One has failed.</exception>
+    public Task<T> ReadAsync<T>(Func<LoomClient, ValueTask<T>> reads) => RunAsync(reads, write: false);
+
+    /// <summary>Runs a change of the store.</summary>
+    /// <exception cref="CommandException">It has failed. The message says whether it was applied.</exception>
+    public Task<T> WriteAsync<T>(Func<LoomClient, ValueTask<T>> change) => RunAsync(change, write: true);
+
+    /// <summary>Any RPC that is safe to repeat.</summary>
+    public Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, TimeSpan? timeout = null) =>
+        RunAsync(_ => CallAsync(CallKind.Read, rpc, timeout), write: false);
+
+    /// <summary>Any RPC that must not be applied twice.</summary>
+    public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc) =>
+        RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null), write: true);
+
+    public Task<RangeResult> RangeAsync(RangeQuery query, ReadConsistency? consistency = null) =>
+        ReadAsync(store => store.RangeAsync(query, consistency ?? ReadConsistency.Linearizable, interrupted));
+
+    /// <summary>Returns the current revision, once the server has every write that was acknowledged until now.</summary>
+    public Task<Revision> ReadBarrierAsync() => ReadAsync(store => store.ReadBarrierAsync(interrupted));
+
+    /// <summary>Begins a stream at the server of the last call.</summary>
+    public Task<ResponseStream<T>> StreamAsync<T>(Func<CallInvoker, CallOptions, AsyncServerStreamingCall<T>> rpc)
+        where T : class =>
+        ReadAsync(async _ =>
+        {
+            ClientCall call = core.Runner.Begin(CallKind.Read, interrupted);
+            (ServerConnection server, Metadata headers) = await core.Runner.PrepareAsync(call, credentials);
+            Use(server);
+            return new ResponseStream<T>(
+                this,
+                server,
+                () => rpc(server.Invoker, new(headers, null, interrupted)),
+                interrupted
+            );
+        });
+
+    /// <summary>
+    /// For a command that runs for long: from now on each call waits for a server, and is repeated where that is safe.
+    /// </summary>
+    /// <exception cref="CommandException">No endpoint can be reached now. A wrong address must not look like an outage.</exception>
+    public async Task<LoomClient> KeepTryingAsync(CancellationToken stop)
+    {
+        await ConnectAsync(stop);
+        core.Runner.MayRetry = true;
+        return store;
+    }
+
+    /// <summary>The query has a first revision.</summary>
+    public ResumingWatch Watch(WatchQuery query) =>
+        new(core, credentials, ClientTranslation.Request(query)) { IsStrict = true };
+
+    /// <summary>Notes that a server is called, and returns its endpoint as the user wrote it.</summary>
+    public string Use(ServerConnection server) =>
+        LastEndpoint = Endpoints[Array.IndexOf(core.Settings.Endpoints, server.Url)];
+
+    public CommandException Translate(LoomException error, bool write = false) =>
+        NoServer is { } none && !(write && error.Outcome == WriteOutcome.Unknown)
+            ? ConnectionFailure.Translate(none, Endpoints)
+            : CallFailure.Translate(error, write, LastEndpoint ?? Endpoints[0]);
+
+    public ValueTask DisposeAsync() => core.DisposeAsync();
+
+    private async Task<T> RunAsync<T>(Func<LoomClient, ValueTask<T>> work, bool write)
+    {
+        await ConnectAsync(interrupted);
+        try
+        {
+            return await work(store);
+        }
+        catch (LoomException error)
+        {
+            throw Translate(error, write);
+        }
+    }
+
+    private ValueTask<T> CallAsync<T>(
+        CallKind kind,
+        Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc,
+        TimeSpan? timeout
+    ) =>
+        store.Calls.CallAsync(
+            kind,
+            (server, options) =>
+            {
+                Use(server);
+                return rpc(server.Invoker, options);
+            },
+            timeout,
+            interrupted
+        );
+
+    /// <summary>The first search bounds its own time, so a silent endpoint takes none from the first call.</summary>
+    private async Task ConnectAsync(CancellationToken stop)
+    {
+        core.Servers.Start();
+        for (Task changed = core.Servers.Changed; ; changed = core.Servers.Changed)
+        {
+            if (core.Servers.Server is { } server)
+            {
+                Use(server);
+            }
+
+            if (LastEndpoint is not null)
+            {
+                return;
+            }
+
+            await (NoServer is { } none ? throw ConnectionFailure.Translate(none, Endpoints) : changed.WaitAsync(stop));
+        }
+    }
+}

@@ -1,0 +1,73 @@
+using System.CommandLine;
+using System.Globalization;
+using Loom.Server.Cli.Shell;
+using Loom.Server.Errors;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Data;
+
+/// <summary>
+/// <c>loom lock list</c>. The store has no table of locks: a claim is a key NAME/hex(lease) with that lease. So the
+/// command looks at the keys of all leases.
+/// </summary>
+internal static class LockListCommand
+{
+    public static Command Create(CommandLineOptions common) =>
+        common.SetAction(new("list", "List the locks and elections that have a holder"), async (_, session) =>
+        {
+            List<HeldLockOutput> locks = [];
+            foreach (
+                IGrouping<string, Claim> queue in (await ClaimsAsync(session))
+                    .GroupBy(claim => claim.Name)
+                    .OrderBy(queue => queue.Key, StringComparer.Ordinal)
+            )
+            {
+                Claim holder = queue.MinBy(claim => claim.Revision)!;
+                long seconds = (long)holder.Lease.Remaining.TotalSeconds;
+                locks.Add(new(queue.Key, LeaseText.Of(holder.Lease.Id), holder.Revision, seconds, queue.Count() - 1));
+            }
+
+            session.Data.Records(
+                locks,
+                held => held,
+                all => new LockListOutput(all),
+                ["NAME", "LEASE", "REVISION", "SECONDS LEFT", "WAITERS"],
+                held => [held.Name, held.Lease, Number(held.Revision), Number(held.Ttl), Number(held.Waiters)]
+            );
+            if (locks.Count == 0)
+            {
+                session.Note("No lock is held.");
+            }
+
+            return ExitCode.Ok;
+        });
+
+    private static async Task<List<Claim>> ClaimsAsync(CommandSession session)
+    {
+        List<Claim> claims = [];
+        LeaseList all = await session.Client.ReadAsync(store => store.Leases.ListAsync(session.CancellationToken));
+        await foreach (
+            LeaseState lease in LeaseCommands.AskAllAsync(all.Ids, id =>
+                LeaseCommands.AskAsync(session, id, keys: true)
+            )
+        )
+        {
+            ReadOnlyMemory<byte> suffix = LockQueue.SuffixOf(lease.Id);
+            foreach (ReadOnlyMemory<byte> key in lease.Keys.Where(key => key.Span.EndsWith(suffix.Span)))
+            {
+                // It may have been released meanwhile.
+                RangeResult read = await session.Client.RangeAsync(new(KeyRange.Single(key)) { KeysOnly = true });
+                string name = DataWriter.Printable(key[..^suffix.Length]);
+                claims.AddRange(
+                    read.Pairs.Select(pair => new Claim(name, pair.CreateRevision.Number, lease with { Keys = [] }))
+                );
+            }
+        }
+
+        return claims;
+    }
+
+    private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private sealed record Claim(string Name, long Revision, LeaseState Lease);
+}

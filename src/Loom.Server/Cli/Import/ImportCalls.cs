@@ -1,0 +1,54 @@
+using System.Diagnostics;
+using Grpc.Core;
+using Loom.AspNetCore.Etcd.Translation;
+using Loom.Server.Cli.Client;
+using Loom.Store;
+
+namespace Loom.Server.Cli.Import;
+
+/// <summary>
+/// Repeats a step of an import while members fail or elect. A step may be a whole download, and each may be repeated.
+/// The client chooses the server.
+/// </summary>
+/// <param name="client">Of etcd or of Loom.</param>
+/// <param name="session">Is told once of each break.</param>
+internal sealed class ImportCalls(CommandClient client, CommandSession session)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How long a step is repeated. Endpoints that have never responded are not tried again.</summary>
+    public TimeSpan RetryFor { get; set; } = client.Timeout;
+
+    public CommandClient Client => client;
+
+    public Task<T> CallAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> call, TimeSpan? timeout = null) =>
+        RunAsync(one => one.ReadAsync(call, timeout));
+
+    public async Task<T> RunAsync<T>(Func<CommandClient, Task<T>> step)
+    {
+        long began = Stopwatch.GetTimestamp();
+        for (bool isFirst = true; ; isFirst = false)
+        {
+            try
+            {
+                return await step(client);
+            }
+            catch (CommandException exception)
+                when (IsTransient(exception) && Stopwatch.GetElapsedTime(began) < RetryFor)
+            {
+                if (isFirst)
+                {
+                    session.Note($"note: {exception.Message.TrimEnd('.')}; trying again");
+                }
+
+                await Task.Delay(Pause, session.CancellationToken);
+            }
+        }
+    }
+
+    private bool IsTransient(CommandException exception) =>
+        (exception.MayPass && client.LastEndpoint is not null)
+        || exception.Message.Contains(EtcdError.TooManyRequests, StringComparison.Ordinal)
+        || exception.Code == LoomError.NameOf(LoomErrorCode.InvalidToken)
+        || exception.Message.EndsWith("invalid auth token", StringComparison.Ordinal);
+}

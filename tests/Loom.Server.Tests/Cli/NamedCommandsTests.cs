@@ -1,0 +1,107 @@
+using System.CommandLine;
+using System.Text.RegularExpressions;
+using Loom.Server.Cli;
+using Loom.Server.Configuration;
+using Loom.TestSupport;
+
+namespace Loom.Server.Tests.Cli;
+
+/// <summary>Each command that a message or a page names exists, with each option that stands behind it.</summary>
+[TestFixture]
+internal sealed partial class NamedCommandsTests
+{
+    /// <summary>They follow "loom" where a sentence speaks of the program, or where another tool has an argument "loom".</summary>
+    private static readonly string[] Prose = "is that cannot itself would and has in on to with or".Split(' ');
+
+    private static readonly RootCommand Root = Build();
+
+    [Test]
+    public void Messages_name_only_commands_that_exist() =>
+        Assert.That(
+            from file in Directory.EnumerateFiles(
+                Path.Combine(Repository.Root, "src"),
+                "*.cs",
+                SearchOption.AllDirectories
+            )
+            from line in File.ReadLines(file)
+            where
+                line.Contains('"', StringComparison.Ordinal)
+                && !line.TrimStart().StartsWith("//", StringComparison.Ordinal)
+            from fault in FaultsOf(line, mayNameGroup: false)
+            select $"{Path.GetFileName(file)}: {fault}",
+            Is.Empty
+        );
+
+    [Test]
+    public void Pages_name_only_commands_that_exist() =>
+        Assert.That(
+            from file in Directory
+                .EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md", SearchOption.AllDirectories)
+                .Append(Path.Combine(Repository.Root, "README.md"))
+            from line in File.ReadLines(file)
+            from fault in FaultsOf(line, mayNameGroup: true)
+            select $"{Path.GetFileName(file)}: {fault}",
+            Is.Empty
+        );
+
+    [TestCase("run: loom transfer-leadership NAME")]
+    [TestCase("take one with: loom backup FILE")]
+    [TestCase("run: loom backup sve FILE")]
+    [TestCase("see loom status --members")]
+    [TestCase("`loom serve --name a --data-dri x`")]
+    public void A_wrong_command_is_found(string text) =>
+        Assert.That(FaultsOf(text, mayNameGroup: false), Has.Exactly(1).Items);
+
+    private static IEnumerable<string> FaultsOf(string text, bool mayNameGroup) =>
+        Named()
+            .Matches(text)
+            .Where(named => !Exists(named.Groups[1].Value.Split(' '), mayNameGroup))
+            .Select(named => named.Value);
+
+    private static bool Exists(string[] words, bool mayNameGroup)
+    {
+        if (words[0] == "help" || Prose.Contains(words[0]))
+        {
+            return true;
+        }
+
+        Command command = Root;
+        int used = 0;
+        while (
+            used < words.Length
+            && command.Subcommands.FirstOrDefault(c => c.Name == words[used] || c.Aliases.Contains(words[used]))
+                is { } next
+        )
+        {
+            (command, used) = (next, used + 1);
+        }
+
+        IEnumerable<string> known =
+            command.Name == "serve"
+                ? ["--help", "--check", .. SettingTable.All.Select(setting => "--" + setting.Name)]
+                : command.Options.Concat(Root.Options).SelectMany(option => option.Aliases.Append(option.Name));
+        string[] rest = [.. words.Skip(used).TakeWhile(word => word != "--")];
+        bool isWhole =
+            command is not { Subcommands.Count: > 0, Action: null }
+            || (command != Root && rest is [] or ["--help"] && (mayNameGroup || rest is [_]));
+        return isWhole
+            && rest.Where(word => word.StartsWith("--", StringComparison.Ordinal))
+                .All(word => known.Contains(word.Split('=')[0]));
+    }
+
+    private static RootCommand Build()
+    {
+        CommandContext context = new()
+        {
+            Input = Stream.Null,
+            Output = TextWriter.Null,
+            Error = TextWriter.Null,
+            Environment = new Dictionary<string, string>(),
+        };
+        return LoomCommandLine.Build(context, [DemoCommand.Create(context)]);
+    }
+
+    // The words after "loom", up to the end of the clause or of the shell's command.
+    [GeneratedRegex(@"(?<![\w./@-])loom ([a-z][\w-]*(?: (?!loom )(?:[\w/=@{}$-]|[.:,](?=\w|/))+)*)")]
+    private static partial Regex Named();
+}
