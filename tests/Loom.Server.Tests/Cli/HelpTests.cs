@@ -1,4 +1,4 @@
-using Loom.TestSupport;
+using Loom.TestNodes;
 
 namespace Loom.Server.Tests.Cli;
 

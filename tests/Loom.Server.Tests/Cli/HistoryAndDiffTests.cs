@@ -128,7 +128,7 @@ internal sealed class HistoryAndDiffTests : WithNode
                         }
                     )
                 ) + (round % 4 == 1 ? "open end" : "");
-            IEnumerable<string> hunks = UnifiedDiff.Of(ByteString.CopyFromUtf8(before), ByteString.CopyFromUtf8(after));
+            IEnumerable<string> hunks = UnifiedDiff.Of(ByteString.CopyFromUtf8(before).Memory, ByteString.CopyFromUtf8(after).Memory);
             await File.WriteAllTextAsync(shell.At("value"), before);
 
             string said = Interop.Run("patch", ["-u", "-F0", shell.At("value")], string.Join('\n', hunks) + "\n");

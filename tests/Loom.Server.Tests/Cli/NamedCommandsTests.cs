@@ -19,7 +19,7 @@ internal sealed partial class NamedCommandsTests
     public void Messages_name_only_commands_that_exist() =>
         Assert.That(
             from file in Directory.EnumerateFiles(
-                Path.Combine(Repository.Root, "src"),
+                Path.Combine(TestRun.Repository, "src"),
                 "*.cs",
                 SearchOption.AllDirectories
             )
@@ -36,8 +36,8 @@ internal sealed partial class NamedCommandsTests
     public void Pages_name_only_commands_that_exist() =>
         Assert.That(
             from file in Directory
-                .EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md", SearchOption.AllDirectories)
-                .Append(Path.Combine(Repository.Root, "README.md"))
+                .EnumerateFiles(Path.Combine(TestRun.Repository, "docs"), "*.md", SearchOption.AllDirectories)
+                .Append(Path.Combine(TestRun.Repository, "README.md"))
             from line in File.ReadLines(file)
             from fault in FaultsOf(line, mayNameGroup: true)
             select $"{Path.GetFileName(file)}: {fault}",

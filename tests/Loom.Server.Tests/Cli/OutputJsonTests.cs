@@ -1,10 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Shell;
+using Loom.Store;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -27,12 +26,7 @@ internal sealed class OutputJsonTests
     [Test]
     public void Text_is_not_escaped_for_HTML_and_other_bytes_are_base64()
     {
-        KeyValue pair = new()
-        {
-            Key = ByteString.CopyFromUtf8("<é>"),
-            Value = ByteString.CopyFrom(0xFB, 0xFF),
-            Version = 3,
-        };
+        KeyValue pair = new("<é>"u8.ToArray(), (byte[])[0xFB, 0xFF], default, default, Version: 3, Lease: 0);
         using StringWriter text = new();
         new DataWriter(text, OutputMode.Json, isTerminal: false).Json(PairOutput.Of(pair));
         Assert.That(

@@ -1,6 +1,5 @@
 using System.Net;
 using Loom.TestNodes;
-using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 

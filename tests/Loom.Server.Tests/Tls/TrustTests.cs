@@ -218,10 +218,11 @@ internal sealed class TrustTests
         return watch;
     }
 
-    private GrpcChannel Connect(TestNode node, string name) =>
-        NodeClient.Open(
-            node.Endpoint,
-            ClientTls.Of(folder["ca.crt"], folder[name + ".crt"], folder[name + ".key"], false),
-            Minute
-        );
+    private GrpcChannel Connect(TestNode node, string name)
+    {
+        ClientTls tls = ClientTls.Of(folder["ca.crt"], folder[name + ".crt"], folder[name + ".key"], false);
+        Uri address = new(Endpoints.Address(node.Endpoint, hasTlsOptions: true));
+        SocketsHttpHandler handler = new() { UseProxy = false, SslOptions = tls.Handshakes.With(address.Host) };
+        return GrpcChannel.ForAddress(address, new() { HttpHandler = handler, DisposeHttpClient = true });
+    }
 }
