@@ -29,7 +29,8 @@ internal sealed class FormationGate(ILoomReplica store, TimeSpan electionTimeout
     private static bool Writes(string method) =>
         method != "/etcdserverpb.KV/Range"
         && (
-            method.StartsWith("/etcdserverpb.KV/", StringComparison.Ordinal)
+            method == "/loom.v1.Data/Write"
+            || method.StartsWith("/etcdserverpb.KV/", StringComparison.Ordinal)
             || method.StartsWith("/etcdserverpb.Lease/", StringComparison.Ordinal)
             || method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal)
         );

@@ -21,6 +21,9 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
+    // The client's own timer must come first: it knows the outcome of all attempts.
+    private static readonly TimeSpan DeadlineMargin = TimeSpan.FromMilliseconds(200);
+
     /// <summary>The <see cref="ClientCall.MayRetry"/> of later calls. A short command reports a lost quorum at once.</summary>
     public bool MayRetry { get; set; } = true;
 
@@ -43,12 +46,11 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             Task<TResponse>? response = null;
             try
             {
-                // The time is kept here: a deadline of gRPC would cost the server a timer for each call.
                 using ServerConnection.Waiter waiter = server.Wait(
                     request?.CalculateSize() ?? 0,
                     mustFinish: call.Kind == CallKind.PlainWrite
                 );
-                using AsyncUnaryCall<TResponse> attempt = rpc(server, request, new CallOptions(headers));
+                using AsyncUnaryCall<TResponse> attempt = rpc(server, request, new(headers, DeadlineOf(call)));
                 response = attempt.ResponseAsync;
                 return await response.WaitAsync(call.Left, call.Token).ConfigureAwait(false);
             }
@@ -123,7 +125,7 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
     public async ValueTask RecoverAsync(ClientCall call, ServerConnection server, LoomException error, int failures)
     {
         Task changed = servers.Changed;
-        if (error.Code == LoomErrorCode.DeadlineExceeded)
+        if (error.Code is LoomErrorCode.DeadlineExceeded or LoomErrorCode.Stopped)
         {
             server.MarkSlow();
         }
@@ -145,6 +147,13 @@ internal sealed class CallRunner(ClientSettings settings, ServerChoice servers)
             await call.WaitAsync(changed, pause < LongestPause ? pause : LongestPause).ConfigureAwait(false);
         }
     }
+
+    /// <summary>
+    /// The client keeps the time itself, because a deadline costs the server a timer for each call. Only a command sends
+    /// one: it may call a member before the cluster has formed, and that member then refuses while the command listens.
+    /// </summary>
+    private DateTime? DeadlineOf(ClientCall call) =>
+        settings.IsForCommand ? DateTime.UtcNow + call.Left + DeadlineMargin : null;
 
     private static Exception GiveUp(ClientCall call, ServerConnection server, Task? response)
     {

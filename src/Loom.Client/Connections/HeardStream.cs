@@ -11,7 +11,7 @@ internal sealed class HeardStream(Socket socket, Action heard) : NetworkStream(s
     {
         Socket socket =
             address is IPEndPoint
-                ? new(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
+                ? new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true }
                 : new(address.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
         try
         {

@@ -129,7 +129,7 @@ internal sealed class ServerConnection : IDisposable
         }
     }
 
-    /// <summary>A call has run out of time here. The replica may hang behind a port that works.</summary>
+    /// <summary>A call has run out of time here, or met a stopping member. The replica may hang behind a port that works.</summary>
     public void MarkSlow() => Change(static now => now == ServerHealth.Ready ? ServerHealth.Slow : now);
 
     /// <summary>Closes the connection when its calls have ended, or at once where they have no hope.</summary>

@@ -146,8 +146,9 @@ internal sealed class ClientCommandTests
         Assert.That(
             error,
             Does.StartWith("error LOOM1006: ")
-                .And.Contain("Outcome of this write: not applied")
+                .And.Contain("Nothing was applied")
                 .And.Contain("--max-request-bytes")
+                .And.Not.Contain("hint:")
         );
     }
 
@@ -224,14 +225,14 @@ internal sealed class ClientCommandTests
     {
         (int code, _, string error) = await RunAsync(["put", "a"], new string('x', 1_600_000));
         Assert.That(code, Is.EqualTo(1));
-        Assert.That(error, Does.StartWith("error LOOM1006: ").And.Contains("hint: split the value"));
+        Assert.That(error, Does.StartWith("error LOOM1006: ").And.Contains("Split the value"));
     }
 
     [TestCase("put a --lese=1 x", "error: unknown option --lese=1\nhint: did you mean --lease?\n")]
     [TestCase("gte a", "error: unknown command 'gte'\nhint: did you mean get?\n")]
     [TestCase(
         "elect a --listen",
-        "error: unknown command 'elect'\nhint: use etcdctl elect: a node speaks etcd's v3 API\n"
+        "error: unknown command 'elect'\nhint: use: loom lock, or etcdctl elect: a node speaks etcd's v3 API\n"
     )]
     [TestCase("get a --prefx", "error: unknown option --prefx\nhint: did you mean --prefix?\n")]
     [TestCase(
@@ -240,7 +241,7 @@ internal sealed class ClientCommandTests
     )]
     [TestCase(
         "member",
-        "error: 'member' needs a command\nhint: write one of: list, add, promote, demote, remove, replace, update, sync, wait, transfer-leadership, hash\n"
+        "error: 'member' needs a command\nhint: write one of: list, add, promote, demote, remove, replace, update, sync, wait, transfer-leadership\n"
     )]
     [TestCase("get a b c", "error: 'c' is one argument too many\nhint: loom get --help shows the usage\n")]
     [TestCase(

@@ -65,7 +65,8 @@ internal sealed class LockCommandTests : WithNode
     [TestCase("--wait 20ms", "the lock job was not free within 20ms")]
     public async Task A_caller_that_gives_up_leaves_the_queue(string option, string problem)
     {
-        await PutAsync("job/1", "");
+        await Node.Store.Leases.GrantAsync(TimeSpan.FromMinutes(10), 1);
+        await LoomAsync("put job/1 holder --lease 1");
         CommandRun run = await LoomAsync($"lock job --ttl 600 -q {option}");
         Assert.That((run.Code, run.Error.Split('\n')[0]), Is.EqualTo((75, "error: " + problem)));
         Assert.That((await LoomAsync("get job/ --prefix --keys-only")).Output, Is.EqualTo("job/1\n"));

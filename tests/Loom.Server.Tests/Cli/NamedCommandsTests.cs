@@ -10,9 +10,6 @@ namespace Loom.Server.Tests.Cli;
 [TestFixture]
 internal sealed partial class NamedCommandsTests
 {
-    /// <summary>They follow "loom" where a sentence speaks of the program, or where another tool has an argument "loom".</summary>
-    private static readonly string[] Prose = "is that cannot itself would and has in on to with or".Split(' ');
-
     private static readonly RootCommand Root = Build();
 
     [Test]
@@ -53,14 +50,17 @@ internal sealed partial class NamedCommandsTests
         Assert.That(FaultsOf(text, mayNameGroup: false), Has.Exactly(1).Items);
 
     private static IEnumerable<string> FaultsOf(string text, bool mayNameGroup) =>
-        Named()
-            .Matches(text)
-            .Where(named => !Exists(named.Groups[1].Value.Split(' '), mayNameGroup))
-            .Select(named => named.Value);
+        from named in Named().Matches(text)
+        let words = named.Groups[1].Value.Split(' ')
+        let before = text[..named.Index]
+        // A sentence may speak of the program, and a thread or a hash may have its name.
+        where Root.Subcommands.Any(command => command.Name == words[0]) || BeforeCommand().IsMatch(before)
+        where !Exists(words, mayNameGroup || before.EndsWith('"'))
+        select named.Value;
 
     private static bool Exists(string[] words, bool mayNameGroup)
     {
-        if (words[0] == "help" || Prose.Contains(words[0]))
+        if (words[0] == "help")
         {
             return true;
         }
@@ -101,7 +101,10 @@ internal sealed partial class NamedCommandsTests
         return LoomCommandLine.Build(context, [DemoCommand.Create(context)]);
     }
 
+    [GeneratedRegex(@"(`|\$ |\b(with|run|use|see|try): |\b(with|see) )$", RegexOptions.IgnoreCase)]
+    private static partial Regex BeforeCommand();
+
     // The words after "loom", up to the end of the clause or of the shell's command.
-    [GeneratedRegex(@"(?<![\w./@-])loom ([a-z][\w-]*(?: (?!loom )(?:[\w/=@{}$-]|[.:,](?=\w|/))+)*)")]
+    [GeneratedRegex(@"(?<![\w./@-])loom (?!loom )([a-z][\w-]*(?: (?!loom )(?:[\w/=@{}$-]|[.:,](?=\w|/))+)*)")]
     private static partial Regex Named();
 }

@@ -72,7 +72,7 @@ internal sealed class StatusCommandTests
     }
 
     [TestCase("status", "this server speaks etcd's API but is no Loom node")]
-    [TestCase("doctor", "is no Loom node, or its version has no doctor")]
+    [TestCase("doctor", "is no node of Loom")]
     public async Task A_real_etcd_is_known_by_its_status_code(string command, string problem)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync();

@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Raft.Consensus;
 using Loom.Raft.Proposals;
 using Loom.Raft.Transport;

@@ -1,3 +1,4 @@
+using Loom.Raft;
 using Loom.Raft.Transport;
 using Loom.Simulation.Cluster;
 using Loom.Simulation.Engine;

@@ -16,7 +16,7 @@ internal static class CallFailure
         {
             return error.Code is LoomErrorCode.DeadlineExceeded or LoomErrorCode.NoQuorum
                 ? Unanswered($"{endpoint} gave no response in time (--timeout)", isUnknown, isTimeout: true)
-                : OfStore(error, write, hasFix: false);
+                : OfStore(error, write, hasFix: true);
         }
 
         if (CallMetadata.ErrorOf(response) is { } own)

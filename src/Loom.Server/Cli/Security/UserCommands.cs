@@ -92,7 +92,7 @@ internal sealed class UserCommands(CommandLineOptions common)
         return session.ChangeAuthAsync(new("passwd", name, null), (auth, call) =>
             auth.UserChangePasswordAsync(
                 new() { Name = name, Password = password },
-                call.WithHeaders([new(CallMetadata.RequirePassword, "true")])
+                call.WithHeaders([.. call.Headers!, new(CallMetadata.RequirePassword, "true")])
             )
         );
     }
