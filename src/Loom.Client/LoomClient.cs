@@ -51,6 +51,7 @@ public sealed class LoomClient : ILoomStore, IStoreView
     public LoomClient(string endpoints)
         : this(new LoomClientOptions { Endpoints = LoomClientOptions.Split(endpoints) }) { }
 
+    [OverloadResolutionPriority(-1)]
     internal LoomClient(CallerCalls calls) => this.calls = calls;
 
     /// <inheritdoc/>

@@ -50,11 +50,11 @@ internal sealed class PythonClientTests
         string python = Interop.RequirePython("etcd3", "python3-etcd3");
         using CertificateFolder folder = new();
         await using ServedNode node = await ServedNode.StartAsync(folder);
-        using GrpcChannel channel = NodeClient.Open(
-            "https://" + node.Endpoint,
-            ClientTls.Of(folder["ca.crt"], "", "", skipVerify: false),
-            TimeSpan.FromMinutes(1)
-        );
+        using SocketsHttpHandler handler = new()
+        {
+            SslOptions = ClientTls.Of(folder["ca.crt"], "", "", skipVerify: false).Handshakes.With("127.0.0.1"),
+        };
+        using GrpcChannel channel = GrpcChannel.ForAddress("https://" + node.Endpoint, new() { HttpHandler = handler });
         await KnownUsers.EnableAsync(channel);
         Assert.That(
             Run(python, "python_etcd3_user.py", node.Endpoint, KnownUsers.Name, KnownUsers.Password, folder["ca.crt"]),
