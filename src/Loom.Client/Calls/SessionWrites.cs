@@ -26,6 +26,8 @@ internal sealed class SessionWrites(CallRunner runner, SeenRevision seen)
     private const int MaxNumbers = 8;
 
     private readonly SequenceWindow window = new();
+
+    // Requests may overtake each other on their way. So a write waits until the earlier ones of its keys have ended.
     private readonly KeyOrder order = new();
     private readonly SemaphoreSlim opening = new(1, 1);
     private Session? current;

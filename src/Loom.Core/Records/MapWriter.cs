@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using static Loom.Store.Conditions;
 
 namespace Loom.Store.Records;
@@ -19,13 +20,14 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     public async ValueTask<Revision> PutAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        using WriteOrder.Place place = writer.Order.Join(map.RecordPrefix + id);
+        string key = map.RecordPrefix + id;
+        using KeyOrder.Turn turn = writer.Order.Join(key);
         return await SharedLeases
             .WriteAsync(
                 writer.Store,
                 map.Name,
                 timeToLive,
-                lease => place.SendAsync(() => PutNowAsync(id, next, lease, ct), ct),
+                lease => WriteOrder.SendAsync(turn, key, () => PutNowAsync(id, next, lease, ct), ct),
                 ct
             )
             .ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Loom.Store.Model;
 using static Loom.Store.Conditions;
 
 namespace Loom.Store.Records;
@@ -89,13 +90,13 @@ internal static class PlainRecords
     )
     {
         byte[] bytes = KeyText.Bytes(key);
-        using WriteOrder.Place place = writer.Order.Join(key);
+        using KeyOrder.Turn turn = writer.Order.Join(key);
         return await SharedLeases
             .WriteAsync(
                 writer.Store,
                 "",
                 timeToLive,
-                id => place.SendAsync(() => writer.PutAsync(bytes, value, id, ct), ct),
+                id => WriteOrder.SendAsync(turn, key, () => writer.PutAsync(bytes, value, id, ct), ct),
                 ct
             )
             .ConfigureAwait(false);

@@ -20,7 +20,7 @@ internal sealed class StoreCache(ILoomStore store, string prefix, ReadConsistenc
     // Text that is not valid is refused. Replacing its bad characters would give two keys one entry.
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
-    private readonly SharedLeases leases = new(store, prefix);
+    private readonly SlotLeases leases = new(store, prefix);
     private readonly KeyWrites writes = new();
     private volatile bool wasRead;
 

@@ -14,9 +14,10 @@ namespace Loom.Extensions.Caching;
 /// The end of an entry is rounded up to a slot. A slot is a power of two in seconds, and at most an eighth of the
 /// lifetime. So at most 500 slots lie in the future. A lease's id is made from its slot, so all servers use the same
 /// leases, also after a restart. One entry of the log deletes all keys of a lease, and other writes wait meanwhile.
-/// Therefore a busy slot spreads its keys over several leases.
+/// Therefore a busy slot spreads its keys over several leases. A put with a time to live would not do: it takes a new
+/// lease for every thousand puts, and a busy cache would use up the cluster's leases.
 /// </remarks>
-internal sealed class SharedLeases(ILoomStore store, string prefix)
+internal sealed class SlotLeases(ILoomStore store, string prefix)
 {
     private const int KeysPerTurn = 1000;
     private const int LeasesPerSlot = 128;

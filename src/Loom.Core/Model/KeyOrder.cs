@@ -1,11 +1,8 @@
-using Loom.Store;
-using Loom.Store.Model;
-
-namespace Loom.Client.Calls;
+namespace Loom.Store.Model;
 
 /// <summary>
-/// Applies the writes of one client to a key in the order of their calls, as a replica does. Requests may overtake
-/// each other on their way. So a write waits until the earlier writes of its keys have ended.
+/// Keeps the writes to a key in the order of their calls. A write waits until the earlier writes of its keys have
+/// ended, or have let it pass.
 /// </summary>
 internal sealed class KeyOrder
 {
@@ -14,6 +11,20 @@ internal sealed class KeyOrder
     // The newest write of each. Ranges are apart, because each new write must be compared with all of them.
     private readonly Dictionary<KeyRange, Turn> keys = [];
     private readonly Dictionary<KeyRange, Turn> ranges = [];
+
+    private volatile bool hasKeys;
+
+    /// <summary>Some single key has a turn. It takes no lock.</summary>
+    public bool HasKeys => hasKeys;
+
+    /// <summary>This single key has a turn.</summary>
+    public bool Has(KeyRange key)
+    {
+        lock (gate)
+        {
+            return keys.ContainsKey(key);
+        }
+    }
 
     /// <param name="written">The keys and ranges. Their bytes must never change.</param>
     public Turn Join(List<KeyRange> written)
@@ -36,7 +47,8 @@ internal sealed class KeyOrder
                 }
             }
 
-            written.ForEach(own => (own.IsSingle ? keys : ranges)[own] = turn);
+            written.ForEach(own => TurnsOf(own)[own] = turn);
+            hasKeys = keys.Count > 0;
         }
 
         turn.Earlier = earlier is null ? Task.CompletedTask : Task.WhenAll(earlier);
@@ -54,15 +66,40 @@ internal sealed class KeyOrder
         }
     }
 
+    private Dictionary<KeyRange, Turn> TurnsOf(KeyRange own) => own.IsSingle ? keys : ranges;
+
     /// <summary>The place of one write. The caller disposes of it when the write has ended.</summary>
     internal sealed class Turn(KeyOrder order, List<KeyRange> written) : IDisposable
     {
         // Made only if a later write waits. Guarded by the gate.
         private TaskCompletionSource? ended;
 
+        private bool hasPassed;
+
         public Task Earlier { get; set; } = Task.CompletedTask;
 
-        public Task Ended => (ended ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        public Task Ended =>
+            hasPassed ? Task.CompletedTask : (ended ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+        /// <summary>Lets later writes start before this one has ended. <see cref="Earlier"/> must be complete.</summary>
+        public void Pass()
+        {
+            lock (order.gate)
+            {
+                ended?.TrySetResult();
+                hasPassed = true;
+            }
+        }
+
+        /// <summary>Makes later writes wait again, for another try. False: one has passed already.</summary>
+        public bool TryHold()
+        {
+            lock (order.gate)
+            {
+                hasPassed = hasPassed && !written.TrueForAll(IsNewest);
+                return !hasPassed;
+            }
+        }
 
         public void Dispose()
         {
@@ -77,12 +114,14 @@ internal sealed class KeyOrder
             {
                 foreach (KeyRange own in written)
                 {
-                    Dictionary<KeyRange, Turn> all = own.IsSingle ? order.keys : order.ranges;
-                    _ = all.GetValueOrDefault(own) == this && all.Remove(own);
+                    _ = IsNewest(own) && order.TurnsOf(own).Remove(own);
                 }
 
+                order.hasKeys = order.keys.Count > 0;
                 ended?.TrySetResult();
             }
         }
+
+        private bool IsNewest(KeyRange own) => order.TurnsOf(own).GetValueOrDefault(own) == this;
     }
 }

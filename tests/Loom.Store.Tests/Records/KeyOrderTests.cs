@@ -1,10 +1,10 @@
-using Loom.Client.Calls;
-using Loom.Store;
+using Loom.Store.Model;
 using Loom.TestSupport;
+using NUnit.Framework;
 
-namespace Loom.Client.Tests;
+namespace Loom.Store.Tests.Records;
 
-/// <summary>Goal: a client's write waits for each earlier write of its keys, and for no other.</summary>
+/// <summary>Goal: a write waits for each earlier write of its keys, and for no other.</summary>
 internal sealed class KeyOrderTests
 {
     [TestCase(true)]
@@ -33,5 +33,22 @@ internal sealed class KeyOrderTests
         Assert.That(third.Earlier.IsCompleted, Is.False);
         first.Dispose();
         await third.Earlier.WaitAsync(Wait.Timeout);
+    }
+
+    [Test]
+    public void A_write_that_is_sent_again_holds_later_writes_unless_one_has_passed()
+    {
+        KeyOrder order = new();
+        using KeyOrder.Turn first = order.Join([KeyRange.Single("a")]);
+        first.Pass();
+        Assert.That(first.TryHold(), Is.True);
+        KeyOrder.Turn second = order.Join([KeyRange.Single("a")]);
+        Assert.That(second.Earlier.IsCompleted, Is.False);
+
+        first.Pass();
+        Assert.That(second.Earlier.IsCompleted, Is.True);
+        second.Dispose();
+
+        Assert.That(first.TryHold(), Is.False);
     }
 }
