@@ -92,9 +92,6 @@ internal static class ClientTranslation
         }
     }
 
-    public static TransactionResult Result(Wire.TxnResponse response) =>
-        Result(response, new Revision(response.Header.Revision));
-
     public static TransactionResult Result(Wire.TxnResponse response, Revision revision, bool deduplicated = false) =>
         new()
         {

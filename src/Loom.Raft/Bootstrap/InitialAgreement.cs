@@ -103,9 +103,6 @@ internal sealed class InitialAgreement
         }
     }
 
-    /// <summary>Why a formed peer cannot take this member in, or null.</summary>
-    public string? Stuck { get; private set; }
-
     /// <summary>
     /// Whether this member may propose and form; at first it may not (N6). The configuration of a formed member that pins
     /// this directory is taken either way: that cluster exists already.
@@ -213,8 +210,7 @@ internal sealed class InitialAgreement
         }
         if (IdOf(theirs) != formed.ClusterId)
         {
-            Stuck =
-                $"{formed.Name} no longer holds the initial configuration, so this member cannot join by the log alone";
+            // The peer no longer holds the initial configuration, so this member cannot join by the log alone.
             return false;
         }
         Decided = theirs;

@@ -10,8 +10,6 @@ internal sealed class Inflights(int maxMessages, long maxBytes)
     private int count;
     private long bytes;
 
-    public int Count => count;
-
     public bool IsFull => count == ring.Length || bytes >= maxBytes;
 
     public void Add(long lastIndex, long size)

@@ -12,8 +12,6 @@ internal sealed class ReadIndexQueue
     private readonly Queue<PendingRead> requests = new();
     private long newestRound;
 
-    public bool IsEmpty => requests.Count == 0;
-
     public bool IsFull => requests.Count >= Limit;
 
     /// <summary>True if some request waits for a round that was not sent yet.</summary>

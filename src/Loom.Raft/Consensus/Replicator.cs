@@ -15,8 +15,6 @@ internal sealed class Replicator(CoreState state, ConfirmationRounds rounds, Cou
 
     public ReadOnlySpan<Progress> Members => members;
 
-    public int Self => self;
-
     public bool IsSoleVoter => state.Quorum.IsSoleVoter(self);
 
     public Progress? Find(MemberId id)

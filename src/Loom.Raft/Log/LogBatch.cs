@@ -75,8 +75,6 @@ internal sealed class LogBatch
     /// <summary>It is the unproven batch that a start has found: it may use the <see cref="RescueFile"/>.</summary>
     internal bool IsWrittenAgain { get; init; }
 
-    internal bool IsEmpty => entries.Count == 0 && marks.Count == 0;
-
     /// <summary>
     /// Log-writer thread: encodes and writes. What it throws, but for the first of these, goes to Completed.
     /// </summary>

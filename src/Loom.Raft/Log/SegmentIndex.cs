@@ -14,8 +14,6 @@ internal sealed class SegmentIndex(int strideBytes)
     private readonly List<EntryPlace> places = [];
     private long streamLast = -1;
 
-    public int Count => places.Count;
-
     /// <summary>
     /// A batch with the entries [first, last] was written or read at a place behind all earlier ones.
     /// </summary>

@@ -25,8 +25,6 @@ internal sealed class PendingProposals(int capacity)
 
     public bool IsFull => Next - Floor >= ring.Length;
 
-    public bool IsEmpty => Next == Floor;
-
     /// <summary>Gives the proposal the next number.</summary>
     public long Add(Pending pending)
     {

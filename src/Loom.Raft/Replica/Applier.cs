@@ -105,9 +105,6 @@ internal sealed class Applier(IReplicatedStateMachine machine, SessionTable sess
     /// <summary>What an entry asked for, in words.</summary>
     public string Describe(in Entry entry) => machine.Describe(Envelope.Payload(entry.Body).Span);
 
-    /// <summary>Closes the machine; call once, last.</summary>
-    public void Close() => machine.Close();
-
     /// <summary>
     /// Applies one work. After an exception this replica is broken (decision 0030): report <see cref="ApplyFailed"/>.
     /// </summary>

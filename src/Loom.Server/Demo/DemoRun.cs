@@ -247,15 +247,9 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
                     Elapsed = clock.Elapsed,
                     Phase = phase,
                     Page = pageUrl,
-                    Nodes =
-                    [
-                        .. cluster.Nodes.Zip(all, (n, s) =>
-                            new NodeView(n.Name, n.Datacenter, n.IsStandby, n.IsRunning, s)
-                        ),
-                    ],
+                    Nodes = [.. cluster.Nodes.Zip(all, (n, s) => new NodeView(n.Name, n.Datacenter, n.IsRunning, s))],
                     Applications = applications.ToDictionary(a => a.Datacenter, a => a.Server),
                     Acknowledged = ledger.Acknowledged,
-                    Unknown = ledger.Unknown,
                     WritesPerSecond = writeRate,
                     ReadsPerSecond = readRate,
                     LongestPauseMilliseconds = ledger.LongestPauseMilliseconds,

@@ -3,13 +3,7 @@ using Loom.AspNetCore.Admin.Protos;
 namespace Loom.Server.Demo;
 
 /// <summary>One replica as the picture shows it.</summary>
-internal sealed record NodeView(
-    string Name,
-    string Datacenter,
-    bool IsStandby,
-    bool IsRunning,
-    ClusterStatusResponse? Status
-);
+internal sealed record NodeView(string Name, string Datacenter, bool IsRunning, ClusterStatusResponse? Status);
 
 /// <summary>Everything that a view shows at one moment.</summary>
 internal sealed record DemoView
@@ -25,13 +19,9 @@ internal sealed record DemoView
     public string Page { get; init; } = "";
 
     public long Acknowledged { get; init; }
-    public long Unknown { get; init; }
     public double WritesPerSecond { get; init; }
     public double ReadsPerSecond { get; init; }
     public double LongestPauseMilliseconds { get; init; }
-
-    /// <summary>Null until the audit has counted.</summary>
-    public long? Lost { get; init; }
 
     public bool Paused { get; init; }
 

@@ -116,7 +116,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
         new(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{picture.Elapsed.TotalSeconds, 5:0.0} s  [bold]{Markup.Escape(picture.Phase)}[/]{(picture.Paused ? "  [yellow]paused[/]" : "")}\nwrites [bold]{picture.WritesPerSecond:0}/s[/]  local reads [bold]{picture.ReadsPerSecond:0}/s[/]  acknowledged [bold]{picture.Acknowledged}[/]  longest pause [bold]{picture.LongestPauseMilliseconds:0} ms[/]  lost writes [bold]{picture.Lost?.ToString(CultureInfo.InvariantCulture) ?? "(audit at the end)"}[/]"
+                $"{picture.Elapsed.TotalSeconds, 5:0.0} s  [bold]{Markup.Escape(picture.Phase)}[/]{(picture.Paused ? "  [yellow]paused[/]" : "")}\nwrites [bold]{picture.WritesPerSecond:0}/s[/]  local reads [bold]{picture.ReadsPerSecond:0}/s[/]  acknowledged [bold]{picture.Acknowledged}[/]  longest pause [bold]{picture.LongestPauseMilliseconds:0} ms[/]  lost writes [bold](audit at the end)[/]"
             )
         );
 

@@ -44,8 +44,6 @@ internal sealed class Watcher(WatchQuery query, IWatcherOwner owner)
 
     public KeyRange Range => query.Range;
 
-    public IWatcherOwner Owner => owner;
-
     /// <summary>The owner's name for it.</summary>
     public long Id { get; init; }
 

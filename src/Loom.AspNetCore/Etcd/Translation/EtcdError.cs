@@ -90,9 +90,6 @@ internal static class EtcdError
             : null;
     }
 
-    /// <summary>etcd's text in the reason of a canceled watch. It reverses <see cref="DenialOf"/>.</summary>
-    public static string TextOfDenial(string reason) => reason.Split("desc = ")[^1];
-
     /// <summary>
     /// Some calls of Maintenance report what the auth store says as it says it: to a client they are of an unknown
     /// kind. Clients expect that.

@@ -1,4 +1,5 @@
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Raft.Options;
 using Loom.Raft.Platform;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
@@ -40,14 +41,14 @@ internal sealed class SnapshotSource(CommandSession session) : ForwardOnlyStream
         {
             if (await NextAsync(call) is not { } response)
             {
-                session.Progress.Show("verifying the backup", null, ProgressLine.Mebibytes(received));
+                session.Progress.Show("verifying the backup", null, OptionText.Size(received));
                 return 0;
             }
 
             blob = response.Blob.Memory;
             received += blob.Length;
             double share = received / Math.Max(1.0, received + (double)response.RemainingBytes);
-            session.Progress.Show("backup", share, ProgressLine.Mebibytes(received));
+            session.Progress.Show("backup", share, OptionText.Size(received));
         }
 
         int count = Math.Min(blob.Length, buffer.Length);

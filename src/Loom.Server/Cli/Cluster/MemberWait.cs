@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Platform;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
@@ -114,7 +115,7 @@ internal sealed class MemberWait(CommandSession session, string name)
         if (own is { SnapshotEstimatedBytes: > 0 })
         {
             double share = (double)own.SnapshotBytes / own.SnapshotEstimatedBytes;
-            return Show("it copies the data", share, ProgressLine.Mebibytes(own.SnapshotBytes));
+            return Show("it copies the data", share, OptionText.Size(own.SnapshotBytes));
         }
 
         // Of a member without a client port, the leader knows what is on its disk.

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 
@@ -57,7 +58,7 @@ internal sealed class EtcdSource(ImportCalls client, CommandSession session)
                 {
                     await RandomAccess.WriteAsync(file.Handle, part.Blob.Memory, length);
                     double share = length / Math.Max(1.0, length + (double)part.RemainingBytes);
-                    session.Progress.Show("reading etcd", share, ProgressLine.Mebibytes(length));
+                    session.Progress.Show("reading etcd", share, OptionText.Size(length));
                 }
 
                 return file;

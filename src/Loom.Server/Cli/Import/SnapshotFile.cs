@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using Loom.Raft.Options;
 using Loom.Server.Cli.Shell;
 using Loom.Store.Snapshots;
 using Microsoft.Win32.SafeHandles;
@@ -100,7 +101,7 @@ internal sealed class SnapshotFile(SafeFileHandle file, string name) : IDisposab
         for (long at = 0; at < length; )
         {
             session.CancellationToken.ThrowIfCancellationRequested();
-            session.Progress.Show("checking the hash", (double)at / length, ProgressLine.Mebibytes(at));
+            session.Progress.Show("checking the hash", (double)at / length, OptionText.Size(at));
             int got = RandomAccess.Read(file, buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - at)), at);
             hash.AppendData(buffer, 0, got);
             at += got > 0 ? got : throw new InvalidDataException("it ends too early");

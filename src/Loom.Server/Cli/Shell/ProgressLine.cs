@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Loom.Server.Cli.Shell;
 
 /// <summary>
@@ -17,9 +15,6 @@ internal sealed class ProgressLine(TextWriter error, Func<int> columns)
     private readonly Lock gate = new();
     private string? shown;
     private long shownAt;
-
-    public static string Mebibytes(long bytes) =>
-        string.Create(CultureInfo.InvariantCulture, $"{bytes / (1024.0 * 1024):0.0} MiB");
 
     /// <summary>Draws the line, at most ten times a second while the step stays the same.</summary>
     /// <param name="step">What is being done.</param>
