@@ -39,7 +39,7 @@ internal sealed class CommandLineOptions
     private readonly Option<string?> certs = new("--certs")
     {
         HelpName = "folder",
-        Description = "a client's folder of loom certs, in place of the next three (LOOM_CERTS)",
+        Description = "a client's folder from loom certs add-client, in place of the next three (LOOM_CERTS)",
     };
     private readonly Option<string?> cacert = new("--cacert")
     {

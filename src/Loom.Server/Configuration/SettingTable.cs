@@ -103,7 +103,7 @@ internal static class SettingTable
             Text,
             Works,
             "",
-            "this member's folder of loom certs: gives the files for clients and members, and asks both for certificates"
+            "this member's folder from loom certs init: gives the files for clients and members, and asks both for certificates"
         ),
         new(
             "cert-file",
