@@ -32,12 +32,9 @@ public sealed class AutopilotTests
 
         // While the votes change, the new voters count already, and the advice is still the one that led to it.
         await UntilAsync(cluster, "two standbys have votes", async () =>
-            (await RunAsync(cluster, "status")).Contains(
-                "vote until all voters have been well",
-                StringComparison.Ordinal
-            )
+            (await StatusAsync(cluster)).Contains("vote until all voters have been well", StringComparison.Ordinal)
         );
-        Assert.That(await RunAsync(cluster, "status"), Does.Contain("You can lose any one more voter"));
+        Assert.That(await StatusAsync(cluster), Does.Contain("You can lose any one more voter"));
 
         MemberProcess another = cluster.Members.First(n => n.IsRunning && !n.IsStandby);
         another.Kill();
@@ -62,7 +59,7 @@ public sealed class AutopilotTests
         }
         catch (AssertionException)
         {
-            TestContext.Out.WriteLine(await RunAsync(cluster, "status"));
+            TestContext.Out.WriteLine(await StatusAsync(cluster));
             throw;
         }
 
@@ -83,8 +80,8 @@ public sealed class AutopilotTests
 
     private static string Describe(ClusterMember member) => $"{member.Name} {member.Role}";
 
-    /// <summary>What a command of <c>loom</c> prints, asked of members that run.</summary>
-    private static async Task<string> RunAsync(ProcessCluster cluster, string command)
+    /// <summary>What <c>loom status</c> prints on a terminal. The plain form has no advice of the autopilot.</summary>
+    private static async Task<string> StatusAsync(ProcessCluster cluster)
     {
         using StringWriter output = new();
         CommandContext context = new()
@@ -97,7 +94,9 @@ public sealed class AutopilotTests
         };
         _ = await LoomCommandLine.RunAsync(
             [
-                command,
+                "status",
+                "--output",
+                "table",
                 "--endpoints",
                 string.Join(',', cluster.Members.Where(n => n.IsRunning).Select(n => n.ClientUrl)),
             ],
