@@ -84,16 +84,8 @@ internal static class LoomStoreFactory
                 Certificates = MonitorCertificates(copy),
                 ClusterToken = () => node.ClusterToken,
             };
-            new DashboardRpcHandlers(replica, metrics.Times, metrics.Reads).Register(node.Rpc);
-            replica.Inspector = new MemberInspector(
-                node,
-                copy,
-                () => replica.Status,
-                () => machine.IsAwaited ? null : machine.Current.Auth.State.IsEnabled,
-                () => (replica.LastBackup(), replica.BackupProblem()),
-                () => replica.Load,
-                () => machine.Records.Damage
-            );
+            new DashboardRpcHandlers(replica).Register(node.Rpc);
+            replica.Inspector = new MemberInspector(node, replica, metrics);
             replica.Backups = ScheduledBackups.Start(replica);
             return replica;
         }

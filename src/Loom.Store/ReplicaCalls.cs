@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.Diagnostics;
+using Loom.Store.Inspection;
 
 namespace Loom.Store;
 
@@ -61,6 +62,9 @@ internal static class ReplicaCalls
 
     /// <inheritdoc cref="Replica.StoreReplica.Load"/>
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;
+
+    /// <inheritdoc cref="Replica.StoreReplica.Inspector"/>
+    public static MemberInspector? Inspector(this ILoomReplica store) => (store as LoomStore)?.Replica.Inspector;
 
     /// <summary>The folder that an open observer has made for itself. Its meters carry that path. Null: a member.</summary>
     public static string? ObserverFolder(this ILoomReplica store) =>

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
 using Loom.Server.Cli;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 

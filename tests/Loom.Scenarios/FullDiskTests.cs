@@ -3,9 +3,9 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Scenarios.Processes;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -76,9 +76,9 @@ public sealed class FullDiskTests
         long before = (await cluster.StatusAsync(full))!.AppliedIndex;
         long acknowledged = load.Acknowledged;
         await Task.Delay(TimeSpan.FromSeconds(2));
-        ClusterStatusResponse paused = (await cluster.StatusAsync(full))!;
+        MemberReport paused = (await cluster.StatusAsync(full))!;
         Assert.That(load.Acknowledged, Is.GreaterThan(acknowledged + 20), "the others go on");
-        Assert.That((paused.Failure, paused.AppliedIndex - before), Is.EqualTo(("", paused.AppliedIndex - before)));
+        Assert.That(paused.Failure, Is.Null);
         Assert.That(paused.AppliedIndex - before, Is.LessThan(20), paused.SpaceRefusal);
         RpcException refused = (
             await Assert.ThrowsAsync<RpcException>(async () =>
@@ -99,7 +99,7 @@ public sealed class FullDiskTests
         watch.Restart();
         DiskOf(cluster, full).Free();
         await cluster.UntilAsync(
-            async () => await cluster.StatusAsync(full) is { SpaceRefusal.Length: 0 },
+            async () => await cluster.StatusAsync(full) is { SpaceRefusal: null },
             "it does not go on"
         );
         await cluster.UntilAsync(
@@ -145,7 +145,7 @@ public sealed class FullDiskTests
             Assert.That(cluster.Members.All(node => node.IsRunning), cluster.Outputs());
             foreach (MemberProcess node in cluster.Members)
             {
-                Assert.That((await cluster.StatusAsync(node))!.Failure, Is.Empty);
+                Assert.That((await cluster.StatusAsync(node))!.Failure, Is.Null);
                 RangeResponse read = await node.Kv()
                     .RangeAsync(new RangeRequest { Key = Load.Key(0) }, deadline: DateTime.UtcNow.AddSeconds(30));
                 Assert.That(read.Count, Is.EqualTo(1), "linearizable reads go on");
@@ -209,7 +209,7 @@ public sealed class FullDiskTests
             DiskOf(cluster, full).Fill();
             cluster.Start(full);
             await cluster.UntilAsync(
-                async () => await cluster.StatusAsync(full) is { Failure.Length: 0 },
+                async () => await cluster.StatusAsync(full) is { Failure: null },
                 "it does not come up on a full disk"
             );
             RangeResponse local = await full.Kv()
@@ -252,7 +252,7 @@ public sealed class FullDiskTests
             disks[0].Fill();
             cluster.Start(node);
             await cluster.UntilAsync(
-                async () => await cluster.StatusAsync(node) is { Failure.Length: 0 },
+                async () => await cluster.StatusAsync(node) is { Failure: null },
                 "it does not come up on a full disk"
             );
             RangeResponse local = await node.Kv()

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -68,7 +68,7 @@ public sealed class HaproxyTests
 
     private static async Task<ulong[]> IdsAsync(ProcessCluster cluster, string datacenter)
     {
-        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.In(datacenter).Select(cluster.StatusAsync));
+        MemberReport?[] all = await Task.WhenAll(cluster.In(datacenter).Select(cluster.StatusAsync));
         return [.. all.Select(status => status!.MemberId)];
     }
 

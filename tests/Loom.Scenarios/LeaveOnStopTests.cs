@@ -1,6 +1,6 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -33,7 +33,7 @@ public sealed class LeaveOnStopTests
             long acknowledged = workload.Acknowledged;
             await cluster.UntilAsync(() => Task.FromResult(workload.Acknowledged > acknowledged + 20));
             await cluster.UntilAsync(async () =>
-                await cluster.StatusAsync(cluster.Members.Except(old).First()) is ClusterStatusResponse status
+                await cluster.StatusAsync(cluster.Members.Except(old).First()) is MemberReport status
                 && status.Members.All(m => m.Role == (m.Name.EndsWith(generation) ? "standby" : "voter"))
             );
             Array.ForEach(old, member => cluster.Start(member));

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -117,8 +117,8 @@ public sealed class LostDirectoryTests
     /// </summary>
     private static async Task<bool> IsWholeAsync(ProcessCluster cluster, MemberProcess victim, ulong old)
     {
-        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
-        ClusterStatusResponse? self = all[cluster.Members.TakeWhile(n => n != victim).Count()];
+        MemberReport?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
+        MemberReport? self = all[cluster.Members.TakeWhile(n => n != victim).Count()];
         string role = victim.IsStandby ? "standby" : "voter";
         return self is { LeaderId: not 0, NoQuorum: false }
             && self.MemberId != old

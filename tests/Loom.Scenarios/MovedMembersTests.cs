@@ -1,7 +1,7 @@
 using System.Globalization;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -93,7 +93,7 @@ public sealed class MovedMembersTests
 
     private static async Task<bool> IsShownAsync(ProcessCluster cluster)
     {
-        ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
+        MemberReport?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
         return all.All(status =>
             status is not null
             && cluster.Members.All(node =>

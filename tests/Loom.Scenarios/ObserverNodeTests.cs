@@ -1,6 +1,6 @@
 using System.Net;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Scenarios.Processes;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -92,7 +92,7 @@ public sealed class ObserverNodeTests
 
     private async Task NamesAMemberAsync(ProcessCluster cluster)
     {
-        ClusterStatusResponse south = (await cluster.StatusAsync(cluster["south"]))!;
+        MemberReport south = (await cluster.StatusAsync(cluster["south"]))!;
         string call = $"Call the member west at {cluster["west"].ClientUrl}";
         await SaysAsync(() => Try("member", "remove", $"{south.MemberId:x}"), call);
         await SaysAsync(() => Cli("config", "set", "read-leases", "on", "--dry-run"), call);

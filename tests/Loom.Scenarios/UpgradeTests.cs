@@ -1,9 +1,9 @@
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft.Model;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 using NUnit.Framework;
 
@@ -100,7 +100,7 @@ public sealed class UpgradeTests
             Assert.That(all.Count, Is.EqualTo(user.Written), member.Name);
         }
 
-        ClusterStatusResponse?[] atRest = await Wait.UntilAsync(
+        MemberReport?[] atRest = await Wait.UntilAsync(
             () => Task.WhenAll(cluster.Members.Select(cluster.StatusAsync)),
             all => all.All(status => status is not null && status.AppliedIndex == all[0]?.AppliedIndex),
             _ => "the members do not come to rest\n" + cluster.Outputs()

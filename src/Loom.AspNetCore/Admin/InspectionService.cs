@@ -65,10 +65,11 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
     /// <summary>The caller has checked that root asks.</summary>
     internal static async Task<ClusterReport> GatherAsync(ILoomReplica store, TimeSpan wait, CancellationToken stop)
     {
-        MemberRpc rpc = store.Cluster.Rpc;
-        IReadOnlyList<MemberResponse>[] responses = await Task.WhenAll(
-            rpc.CallAllAsync(DoctorRpc.Member, DoctorRpc.Wait(wait), wait, stop),
-            rpc.CallAllAsync(DoctorRpc.Port, default, wait, stop)
+        IReadOnlyList<MemberResponse> responses = await store.Cluster.Rpc.CallAllAsync(
+            DoctorRpc.RootReport,
+            DoctorRpc.Wait(wait),
+            wait,
+            stop
         );
         LoomStatus status = store.Status;
         return new ClusterReport
@@ -78,23 +79,15 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             IsOfObserver = status.Raft.IsObserver,
             NeedsTwoDatacenters = status.Configuration.Goal == PlacementGoal.TwoDatacenters,
             Queues = await QueueSurvey.OfAllAsync(store, stop),
-            Members =
-            [
-                .. responses[0]
-                    .Select(own =>
-                        Describe(own, responses[1].FirstOrDefault(port => port.Member.Id == own.Member.Id), status.Raft)
-                    ),
-            ],
+            Members = [.. responses.Select(own => Describe(own, status.Raft))],
         };
     }
 
-    private static ExaminedMember Describe(MemberResponse own, MemberResponse? port, RaftNodeStatus raft)
+    private static ExaminedMember Describe(MemberResponse own, RaftNodeStatus raft)
     {
         Member member = own.Member;
         string name = member.Name.Length > 0 ? member.Name : member.Id.ToString();
-        MemberReport? facts = own.Problem is null
-            ? ReportJson.Read(own.Bytes.Span, ReportJson.Default.MemberReport)
-            : null;
+        MemberReport? facts = ReportJson.Read(own) is { Activity: not null, Root: not null } whole ? whole : null;
         return new ExaminedMember
         {
             Id = member.Id.ToString(),
@@ -106,7 +99,6 @@ internal sealed class InspectionService(Callers callers) : Examination.Examinati
             IsHeard = member.Id == raft.MemberId || DoctorRpc.Hears(raft, member.Id),
             Facts = facts,
             Problem = facts is null ? own.Problem ?? $"{name} gave a response that this version cannot read." : null,
-            Port = port is { Problem: null } ? ReportJson.Read(port.Bytes.Span, ReportJson.Default.PortReport) : null,
         };
     }
 

@@ -57,7 +57,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
     /// <summary>Null: the member has no schedule.</summary>
     private static JsonObject? BackupsOf(Examined one)
     {
-        string Setting(string name) => one.Facts.Settings.GetValueOrDefault(name, "");
+        string Setting(string name) => one.Root.Settings.GetValueOrDefault(name, "");
         string schedule = Setting(nameof(LoomOptions.BackupSchedule));
         return schedule.Length == 0
             ? null
@@ -69,9 +69,9 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
                     ? storage
                     : Setting(nameof(LoomOptions.BackupDirectory)),
                 ["encrypted"] = Setting(nameof(LoomOptions.BackupKeyFile)).Length > 0,
-                ["last"] = one.Facts.LastBackup?.ToUnixTimeMilliseconds(),
-                ["age"] = (one.Facts.Time - one.Facts.LastBackup)?.TotalSeconds,
-                ["problem"] = one.Facts.BackupProblem,
+                ["last"] = one.Root.LastBackup?.ToUnixTimeMilliseconds(),
+                ["age"] = (one.Root.Time - one.Root.LastBackup)?.TotalSeconds,
+                ["problem"] = one.Root.BackupProblem,
             };
     }
 
@@ -85,7 +85,7 @@ internal sealed class DashboardDoctor(ILoomReplica store, CancellationToken stop
             ["subject"] = certificate.Subject,
             ["file"] = certificate.File,
             ["expires"] = isRead ? certificate.NotAfter.ToUnixTimeMilliseconds() : null,
-            ["left"] = isRead ? (certificate.NotAfter - one.Facts.Time).TotalSeconds : null,
+            ["left"] = isRead ? (certificate.NotAfter - one.Root.Time).TotalSeconds : null,
             ["finding"] = SecurityRules.Check(one, certificate)?.Check.Code,
         };
     }

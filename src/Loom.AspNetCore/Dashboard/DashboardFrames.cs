@@ -14,7 +14,7 @@ namespace Loom.AspNetCore.Dashboard;
 /// <param name="ForRoot">The same, and which workers run jobs.</param>
 internal sealed record PageFrame(byte[] ForUsers, byte[] ForRoot);
 
-/// <summary>Puts this member's status and the pulses of all members into an event. The browser does the arithmetic.</summary>
+/// <summary>Puts this member's status and the reports of all members into an event. The browser does the arithmetic.</summary>
 internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresses)
 {
     public static JsonObject Describe(Member member) =>
@@ -96,7 +96,7 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
         };
     }
 
-    private static ClusterObservation Observe(LoomStatus status, IReadOnlyDictionary<MemberId, MemberStats> reports)
+    private static ClusterObservation Observe(LoomStatus status, IReadOnlyDictionary<MemberId, MemberStats> responses)
     {
         RaftNodeStatus raft = status.Raft;
         return new ClusterObservation
@@ -107,14 +107,19 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
             Configuration = status.Configuration,
             Conditions = status.Configuration.Members.ToDictionary(
                 member => member.Id,
-                member => raft.IsObserver ? MemberCondition.NotAsked : ConditionOf(member.Id, raft, reports)
+                member => raft.IsObserver ? MemberCondition.NotAsked : ConditionOf(member.Id, raft, responses)
             ),
             IsFormed = raft.ClusterId != 0,
             HasLeader = raft is { Leader.IsNone: false, NoQuorum: false, Failure: null },
             MissingVoters = raft.MissingVoters,
             Cuts = raft.CutLinks,
             Alarms = [.. status.Alarms.Select(alarm => alarm.Kind.ToString().ToUpperInvariant())],
-            Warned = [.. reports.Where(report => report.Value.Warnings.Length > 0).Select(report => report.Key)],
+            Warned =
+            [
+                .. responses
+                    .Where(response => response.Value.Report is { Warnings.Count: > 0 })
+                    .Select(response => response.Key),
+            ],
             Placement = status.Placement,
         };
     }
@@ -122,29 +127,30 @@ internal sealed class DashboardFrames(ILoomReplica store, NodeAddresses addresse
     private static MemberCondition ConditionOf(
         MemberId member,
         RaftNodeStatus raft,
-        IReadOnlyDictionary<MemberId, MemberStats> reports
+        IReadOnlyDictionary<MemberId, MemberStats> responses
     )
     {
-        MemberStats? report = reports.GetValueOrDefault(member);
-        if (report?.Stats is null && member != raft.MemberId && !DoctorRpc.Hears(raft, member))
+        MemberStats? response = responses.GetValueOrDefault(member);
+        if (response?.Report is null && member != raft.MemberId && !DoctorRpc.Hears(raft, member))
         {
-            return reports.Values.Any(other => other.Hears(member)) ? MemberCondition.CutOff : MemberCondition.Unheard;
+            return responses.Values.Any(other => other.Hears(member))
+                ? MemberCondition.CutOff
+                : MemberCondition.Unheard;
         }
 
-        return report?.Stats?["trouble"] is not null ? MemberCondition.Trouble
-            : report?.Problem is not null ? MemberCondition.Silent
-            : report?.IsBehind == true || raft.MissingVoters.Contains(member) ? MemberCondition.Behind
+        return response?.IsInTrouble == true ? MemberCondition.Trouble
+            : response?.Problem is not null ? MemberCondition.Silent
+            : response?.IsBehind == true || raft.MissingVoters.Contains(member) ? MemberCondition.Behind
             : MemberCondition.Up;
     }
 
-    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberCondition condition, MemberStats? report)
+    private JsonObject Describe(Member member, RaftNodeStatus raft, MemberCondition condition, MemberStats? response)
     {
         JsonObject described = Describe(member);
         described["clientUrls"] = DashboardCall.List(addresses.Of(member, raft).Select(url => (JsonNode)url));
         described["condition"] = condition.ToString();
-        described["problem"] = report?.Problem;
-        described["warnings"] = DashboardCall.List((report?.Warnings ?? []).Select(text => (JsonNode)text));
-        described["pulse"] = report?.Stats?.DeepClone();
+        described["problem"] = response?.Problem;
+        described["report"] = response?.Shown();
         return described;
     }
 }

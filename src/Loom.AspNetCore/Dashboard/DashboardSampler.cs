@@ -1,19 +1,18 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Nodes;
-using Loom.AspNetCore.Admin;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Dashboard;
 
 /// <summary>
-/// Asks all members for their pulse, at most once a second, for all open pages together. It has no loop of its own.
+/// Asks all members for their report, at most once a second, for all open pages together. It has no loop of its own.
 /// The first page that wants the next frame starts the round, and the others wait for the same one. So nothing runs
 /// while no page is open.
 /// </summary>
 internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frames)
 {
-    private const string Topic = "loom.page.pulse";
     private const long IntervalMilliseconds = 1000;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
@@ -96,14 +95,8 @@ internal sealed class DashboardSampler(ILoomReplica store, DashboardFrames frame
         dueIndex = store.Status.Raft.CommitIndex;
     }
 
-    private async Task<MemberStats> AskAsync(MemberId member, long due)
-    {
-        MemberResponse[] responses = await Task.WhenAll(
-            store.Cluster.Rpc.CallAsync(member, Topic, default, Timeout),
-            store.Cluster.Rpc.CallAsync(member, PortRpcHandlers.WarningsTopic, default, Timeout)
-        );
-        return new MemberStats(responses[0], responses[1], due);
-    }
+    private async Task<MemberStats> AskAsync(MemberId member, long due) =>
+        new(await store.Cluster.Rpc.CallAsync(member, DoctorRpc.Report, default, Timeout), due);
 
     [SuppressMessage("ApiDesign", "RS0030", Justification = "It reads only the result of a task that has completed.")]
     private void Collect()

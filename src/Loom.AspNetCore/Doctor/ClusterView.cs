@@ -9,7 +9,13 @@ internal sealed record Examined(ExaminedMember Member, MemberReport Facts)
 {
     public string Name => Member.Name;
 
-    public LinkReport? LinkTo(ExaminedMember other) => Facts.Links.FirstOrDefault(link => link.To == other.Id);
+    /// <summary>The member that gathers accepts only a report with this part.</summary>
+    public RootReport Root => Facts.Root!;
+
+    /// <summary>An alarm of this kind is active, whichever member it names.</summary>
+    public bool HasAlarm(string kind) => Facts.Alarms.Any(alarm => alarm.Kind == kind);
+
+    public LinkReport? LinkTo(ExaminedMember other) => Root.Links.FirstOrDefault(link => link.To == other.Id);
 }
 
 /// <summary>The facts of a cluster, with what several rules derive from them.</summary>

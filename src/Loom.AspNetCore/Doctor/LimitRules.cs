@@ -13,7 +13,7 @@ internal static class LimitRules
 
     public static IEnumerable<Finding> Of(Examined one)
     {
-        ProcessReport process = one.Facts.Process;
+        ProcessReport process = one.Root.Process;
         long memory = process.MemoryLimitBytes;
         if (
             memory > 0

@@ -20,7 +20,7 @@ internal static class LinkRules
 
     /// <summary>The median of what the other members' clocks are behind this one's; null: none was measured.</summary>
     public static double? ClockAhead(MemberReport facts) =>
-        Median(facts.Links.Select(link => -link.ClockOffsetMilliseconds).OfType<double>());
+        Median(facts.Root!.Links.Select(link => -link.ClockOffsetMilliseconds).OfType<double>());
 
     private static Finding? OfPair(ExaminedMember one, ExaminedMember other)
     {
@@ -54,7 +54,7 @@ internal static class LinkRules
     {
         // The slower side counts, because something may delay only the connections that one of them dials.
         double? trip = sides.Max(side => side.Link.RoundTripMilliseconds);
-        double timeout = sides.Min(side => side.From.Facts!.ElectionTimeoutMilliseconds);
+        double timeout = sides.Min(side => side.From.Facts!.Root!.ElectionTimeoutMilliseconds);
         return trip > timeout / 5
             ? Checks.LinkSlow.CriticalIf(
                 trip > timeout / 2,
@@ -68,7 +68,7 @@ internal static class LinkRules
     /// <summary>One wrong clock differs from all others, and each right one only from that one.</summary>
     private static Finding? Clock(Examined one)
     {
-        LinkReport[] measured = [.. one.Facts.Links.Where(link => link.ClockOffsetMilliseconds is not null)];
+        LinkReport[] measured = [.. one.Root.Links.Where(link => link.ClockOffsetMilliseconds is not null)];
         double[] far =
         [
             .. measured
@@ -93,6 +93,7 @@ internal static class LinkRules
     private sealed record Side(ExaminedMember From, ExaminedMember To, LinkReport Link)
     {
         public static IEnumerable<Side> Of(ExaminedMember from, ExaminedMember to) =>
-            from.Facts?.Links.Where(link => link.To == to.Id).Select(link => new Side(from, to, link)).Take(1) ?? [];
+            from.Facts?.Root?.Links.Where(link => link.To == to.Id).Select(link => new Side(from, to, link)).Take(1)
+            ?? [];
     }
 }

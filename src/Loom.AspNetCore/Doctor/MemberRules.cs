@@ -20,9 +20,9 @@ internal static class MemberRules
                 $"No examined member hears {Words.List(down)}. They may be working. The voters that were heard have no quorum without them."
             );
         }
-        else if (cluster.Examined.Count > 0 && !cluster.Examined.Any(one => one.Facts.Status.HasLeader))
+        else if (cluster.Examined.Count > 0 && !cluster.Examined.Any(one => one.Facts.HasLeader))
         {
-            yield return cluster.Examined.All(one => one.Facts.Status.NoQuorum)
+            yield return cluster.Examined.All(one => one.Facts.NoQuorum)
                 ? Checks.NoQuorum.Critical("No examined member has heard a leader for three election timeouts.")
                 : Checks.NoLeader.Critical("No examined member knows a leader.");
         }
@@ -50,7 +50,7 @@ internal static class MemberRules
 
             yield return Checks.MemberDown.CriticalIf(
                 isCritical,
-                isCritical && !cluster.Examined.All(one => one.Facts.Status.NoQuorum)
+                isCritical && !cluster.Examined.All(one => one.Facts.NoQuorum)
                     ? seen + " No further voter may be lost."
                     : seen,
                 member.Name
@@ -60,13 +60,13 @@ internal static class MemberRules
 
     private static IEnumerable<Finding> Own(Examined one, ClusterView cluster)
     {
-        StatusReport status = one.Facts.Status;
+        MemberReport status = one.Facts;
         if (status.Failure is { } failure)
         {
             yield return Checks.MemberFailed.Critical($"{one.Name} has failed: {Words.Sentence(failure)}", one.Name);
         }
 
-        if (status.NoQuorum && cluster.Examined.FirstOrDefault(other => other.Facts.Status.HasLeader) is { } working)
+        if (status.NoQuorum && cluster.Examined.FirstOrDefault(other => other.Facts.HasLeader) is { } working)
         {
             yield return Checks.MemberCutOff.CriticalIf(
                 ClusterView.IsVoter(one.Member),
@@ -75,28 +75,28 @@ internal static class MemberRules
             );
         }
 
-        if (one.Facts.RecordDamage is { } damage)
+        if (one.Root.RecordDamage is { } damage)
         {
             yield return Checks.RecordsDamaged.Critical($"On {one.Name}, {damage}", one.Name);
         }
 
-        if (status.DiffersAt > 0)
+        if (one.Root.DiffersAt > 0)
         {
             yield return Checks.DataDiffers.Critical(
-                $"{one.Name} found at entry {status.DiffersAt} that its data differs from that of others.",
+                $"{one.Name} found at entry {one.Root.DiffersAt} that its data differs from that of others.",
                 one.Name
             );
         }
-        else if (one == cluster.Examined.FirstOrDefault(other => other.Facts.Status.Alarms.Contains("CORRUPT")))
+        else if (one == cluster.Examined.FirstOrDefault(other => other.HasAlarm("CORRUPT")))
         {
             yield return Checks.DataDiffers.Critical("The alarm CORRUPT is active, so every write is refused.");
         }
 
-        long behind = one.Facts.Links.Select(link => link.EntriesBehind).DefaultIfEmpty().Max();
+        long behind = one.Root.Links.Select(link => link.EntriesBehind).DefaultIfEmpty().Max();
         if (behind > 0)
         {
             string seen = $"{one.Name} is behind by {behind} {(behind == 1 ? "entry" : "entries")} or more.";
-            yield return status.CopiesData || one.Member.Role is "learner" or "joining"
+            yield return status.Copy is not null || one.Member.Role is "learner" or "joining"
                 ? Checks.MemberLags.Note(seen + " It is copying data.", one.Name)
                 : Checks.MemberLags.Warning(seen, one.Name);
         }

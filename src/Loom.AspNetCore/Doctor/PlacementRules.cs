@@ -40,7 +40,7 @@ internal static class PlacementRules
 
     private static IEnumerable<Finding> Preferred(ClusterView cluster, string[] places) =>
         from one in cluster.Examined
-        from preferred in one.Facts.PreferredDatacenters.Except(places, StringComparer.Ordinal)
+        from preferred in one.Root.PreferredDatacenters.Except(places, StringComparer.Ordinal)
         group one.Name by preferred into unknown
         select Checks.DatacenterUnknown.Warning(
             $"The leader should stand in {unknown.Key}. The members are in {Words.List(places)}.",

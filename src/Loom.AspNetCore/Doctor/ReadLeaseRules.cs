@@ -21,7 +21,7 @@ internal static class ReadLeaseRules
 
     public static IEnumerable<Finding> Of(ClusterView cluster)
     {
-        bool areOn = cluster.Examined.Any(one => one.Facts.Status.ReadLeaseMilliseconds > 0);
+        bool areOn = cluster.Examined.Any(one => one.Facts.ReadLeaseMilliseconds > 0);
         return
         [
             .. cluster.Members.Select(member => Clock(member, cluster, areOn)).OfType<Finding>(),
@@ -65,13 +65,11 @@ internal static class ReadLeaseRules
 
     private static IEnumerable<Finding> OfLoad(ClusterView cluster, bool areOn)
     {
-        Examined? leader = cluster
-            .Examined.Where(one => one.Facts.Status.Role == "leader")
-            .MaxBy(one => one.Facts.Status.Term);
+        Examined? leader = cluster.Examined.Where(one => one.Facts.Role == "leader").MaxBy(one => one.Facts.Term);
         double[] counted =
         [
             .. from one in cluster.Examined
-            let own = one.Facts.Load
+            let own = one.Root.Load
             where own.Seconds >= ShortestSeconds
             select own.Writes / own.Seconds,
         ];
@@ -85,7 +83,7 @@ internal static class ReadLeaseRules
         Reader[] far =
         [
             .. from one in cluster.Examined
-            let own = one.Facts.Load
+            let own = one.Root.Load
             let trip = one.LinkTo(leader.Member)?.RoundTripMilliseconds ?? 0
             where trip >= FarMilliseconds && own.Seconds >= ShortestSeconds
             select new Reader(one, trip, (own.LocalReads + own.LeaderReads) / own.Seconds),
@@ -108,7 +106,7 @@ internal static class ReadLeaseRules
 
     private static IEnumerable<Finding> Costly(Reader[] far, double writes) =>
         from reader in far
-        where reader.Member.Facts.Status.HoldsReadLease
+        where reader.Member.Facts.HoldsReadLease
         where writes >= ManyPerSecond && writes >= WritesForEachRead * reader.Reads
         select Checks.ReadLeaseCostly.Note(
             $"{Number(writes)} writes a second wait for {reader.Member.Name}, {Words.Time(reader.Trip)} from the leader. It made {Number(reader.Reads)} linearizable reads a second.",

@@ -30,7 +30,7 @@ internal static class SamenessRules
         {
             string option = row.Entry.Name;
             if (
-                Differing(cluster.Examined.Select(one => (one.Name, one.Facts.Settings.GetValueOrDefault(option)))) is
+                Differing(cluster.Examined.Select(one => (one.Name, one.Root.Settings.GetValueOrDefault(option)))) is
                 { } values
             )
             {
@@ -41,7 +41,9 @@ internal static class SamenessRules
         // A node adds room for its own encoding to this option. So only the flags of nodes can be compared.
         if (
             Differing(
-                cluster.Members.Select(one => (one.Name, one.Port?.Settings.GetValueOrDefault("max-request-bytes")))
+                cluster.Members.Select(one =>
+                    (one.Name, one.Facts?.Root?.Port?.Settings.GetValueOrDefault("max-request-bytes"))
+                )
             ) is
             { } sizes
         )

@@ -10,7 +10,7 @@ internal static class SecurityRules
         CertificatesOf(one.Member).Select(certificate => Check(one, certificate)).OfType<Finding>().Concat(Ports(one));
 
     public static IEnumerable<CertificateReport> CertificatesOf(ExaminedMember member) =>
-        [.. member.Facts?.Certificates ?? [], .. member.Port?.Certificates ?? []];
+        [.. member.Facts?.Root?.Certificates ?? [], .. member.Facts?.Root?.Port?.Certificates ?? []];
 
     /// <summary>Null: the certificate is in order.</summary>
     public static Finding? Check(Examined one, CertificateReport certificate)
@@ -25,18 +25,18 @@ internal static class SecurityRules
 
         string file = certificate.File.Length > 0 ? $" in {certificate.File}" : "";
         string which = $"The {certificate.Use} of {one.Name} ({certificate.Subject}{file})";
-        TimeSpan left = certificate.NotAfter - one.Facts.Time;
+        TimeSpan left = certificate.NotAfter - one.Root.Time;
         return left < TimeSpan.Zero
                 ? Checks.CertificateInvalid.Critical(
                     $"{which} expired at {Words.Date(certificate.NotAfter)}.",
                     one.Name
                 )
-            : one.Facts.Time < certificate.NotBefore
+            : one.Root.Time < certificate.NotBefore
                 ? Checks.CertificateInvalid.Critical(
                     $"{which} is not valid before {Words.Date(certificate.NotBefore)}.",
                     one.Name
                 )
-            : certificate.IsDue(one.Facts.Time)
+            : certificate.IsDue(one.Root.Time)
                 ? Checks.CertificateExpiring.Warning(
                     $"{which} expires in {Words.Time(left.TotalMilliseconds)}, at {Words.Date(certificate.NotAfter)}.",
                     one.Name
@@ -46,7 +46,7 @@ internal static class SecurityRules
 
     private static IEnumerable<Finding> Ports(Examined one)
     {
-        if (one.Facts.Status.UsersEnabled == false && one.Member.Port is { OpenUrls.Count: > 0 } port)
+        if (one.Root.UsersEnabled == false && one.Root.Port is { OpenUrls.Count: > 0 } port)
         {
             yield return Checks.ClientPortOpen.Warning(
                 $"{one.Name} serves any caller at {Words.List(port.OpenUrls)}. Users are not enabled.",
@@ -54,10 +54,10 @@ internal static class SecurityRules
             );
         }
 
-        if (one.Facts.OpenPeerUrls.Count > 0)
+        if (one.Root.OpenPeerUrls.Count > 0)
         {
             yield return Checks.PeerPortOpen.Warning(
-                $"{one.Name} takes any caller for a member at {Words.List(one.Facts.OpenPeerUrls)}.",
+                $"{one.Name} takes any caller for a member at {Words.List(one.Root.OpenPeerUrls)}.",
                 one.Name
             );
         }

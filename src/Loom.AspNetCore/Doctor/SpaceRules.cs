@@ -46,21 +46,22 @@ internal static class SpaceRules
 
     private static Finding? Space(Examined one)
     {
-        StatusReport status = one.Facts.Status;
-        if (status.Pause is { } pause)
+        MemberReport status = one.Facts;
+        if (status.Activity?.Pause is { } pause)
         {
             return Checks.DiskFull.Critical($"{one.Name} waits for space: {Words.Sentence(pause)}", one.Name);
         }
 
-        if (one.Facts.Disk is not { } disk)
+        if (one.Root.Disk is not { } disk)
         {
-            return Checks.DiskUnreadable.Warning($"On {one.Name}, {Words.Sentence(one.Facts.DiskProblem)}", one.Name);
+            return Checks.DiskUnreadable.Warning($"On {one.Name}, {Words.Sentence(one.Root.DiskProblem)}", one.Name);
         }
 
         string seen =
             $"{one.Name} has {Words.Size(disk.FreeBytes)} free in {disk.Directory}, and {Words.Size(status.SizeInUseBytes)} of data. Its limit is {Words.Size(disk.MinFreeBytes)} free.";
         string inodes = $"{one.Name} has {disk.FreeInodes} free inodes in {disk.Directory}. Each new file needs one.";
-        return disk.FreeBytes < disk.MinFreeBytes || status.OwnAlarms.Contains("LOWDISK")
+        return disk.FreeBytes < disk.MinFreeBytes
+            || status.Alarms.Any(alarm => alarm.Kind == "LOWDISK" && alarm.MemberId == status.MemberId)
                 ? Checks.DiskFull.Critical(seen, one.Name)
             : disk.FreeInodes == 0 ? Checks.DiskFull.Critical(inodes, one.Name)
             : disk.FreeInodes < ComfortableInodes ? Checks.DiskLow.Warning(inodes, one.Name)
@@ -70,16 +71,16 @@ internal static class SpaceRules
     }
 
     private static Finding? Backups(Examined one) =>
-        one.Facts.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name) : null;
+        one.Root.BackupProblem is { } problem ? Checks.BackupFails.Warning($"{one.Name}: {problem}", one.Name) : null;
 
     private static Finding? Import(ClusterView cluster) =>
-        cluster.Examined.Any(one => one.Facts.IsImporting)
+        cluster.Examined.Any(one => one.Root.IsImporting)
             ? Checks.ImportUnfinished.Warning("The cluster serves no client until the import has finished.")
             : null;
 
     private static Finding? Kind(Examined one)
     {
-        if (one.Facts.Disk is not { } disk)
+        if (one.Root.Disk is not { } disk)
         {
             return null;
         }
@@ -91,7 +92,7 @@ internal static class SpaceRules
     }
 
     private static Finding? Speed(Examined one) =>
-        one.Facts is { Flushes: >= FewestFlushes, FlushMilliseconds: > SlowFlushMilliseconds } facts
+        one.Root is { Flushes: >= FewestFlushes, FlushMilliseconds: > SlowFlushMilliseconds } facts
             ? Checks.DiskSlow.CriticalIf(
                 facts.FlushMilliseconds > facts.ElectionTimeoutMilliseconds / 2,
                 $"On {one.Name}, half of the last {facts.Flushes} flushes took {Words.Time(facts.FlushMilliseconds)} or more.",
@@ -102,14 +103,12 @@ internal static class SpaceRules
     /// <summary>One finding for the cluster: the smallest quota counts for all.</summary>
     private static Finding? Quota(ClusterView cluster)
     {
-        Examined? fullest = cluster
-            .Examined.Where(one => one.Facts.Status.QuotaBytes > 0)
-            .MaxBy(one => Share(one.Facts.Status));
-        double share = fullest is null ? 0 : Share(fullest.Facts.Status);
+        Examined? fullest = cluster.Examined.Where(one => one.Facts.QuotaBytes > 0).MaxBy(one => Share(one.Facts));
+        double share = fullest is null ? 0 : Share(fullest.Facts);
         string seen = fullest is null
             ? ""
-            : $"The data takes {Words.Size(fullest.Facts.Status.SizeInUseBytes)}, and the quota of {fullest.Name} is {Words.Size(fullest.Facts.Status.QuotaBytes)}.";
-        return cluster.Examined.Any(one => one.Facts.Status.Alarms.Contains("NOSPACE"))
+            : $"The data takes {Words.Size(fullest.Facts.SizeInUseBytes)}, and the quota of {fullest.Name} is {Words.Size(fullest.Facts.QuotaBytes)}.";
+        return cluster.Examined.Any(one => one.HasAlarm("NOSPACE"))
                 ? Checks.QuotaReached.Critical($"The alarm NOSPACE is active. {seen}".TrimEnd())
             : share >= 1 ? Checks.QuotaReached.Critical(seen)
             : share >= 0.8 ? Checks.QuotaNear.Warning(seen)
@@ -118,21 +117,21 @@ internal static class SpaceRules
 
     /// <summary>One finding for the cluster. Where a member compacts by itself, the operator has chosen how much to keep.</summary>
     private static Finding? History(ClusterView cluster) =>
-        !cluster.Examined.Any(one => Compacts(one.Facts))
-        && cluster.Examined.Select(one => one.Facts.Status).MaxBy(status => status.Versions)
-            is { SizeInUseBytes: >= NotableBytes } most
-        && most.Versions > 2 * most.Keys
+        !cluster.Examined.Any(one => Compacts(one.Root))
+        && cluster.Examined.MaxBy(one => one.Root.Versions)
+            is { Facts: { SizeInUseBytes: >= NotableBytes } most, Root.Versions: long versions }
+        && versions > 2 * most.Keys
             ? Checks.HistoryLarge.Warning(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"The data takes {Words.Size(most.SizeInUseBytes)}. It has {most.Keys:N0} keys, and {most.Versions - most.Keys:N0} older versions and deletions."
+                    $"The data takes {Words.Size(most.SizeInUseBytes)}. It has {most.Keys:N0} keys, and {versions - most.Keys:N0} older versions and deletions."
                 )
             )
             : null;
 
-    private static bool Compacts(MemberReport member) =>
+    private static bool Compacts(RootReport member) =>
         member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionPeriod), "0") != "0"
         || member.Settings.GetValueOrDefault(nameof(LoomOptions.AutoCompactionRevisions), "0") != "0";
 
-    private static double Share(StatusReport status) => (double)status.SizeInUseBytes / status.QuotaBytes;
+    private static double Share(MemberReport status) => (double)status.SizeInUseBytes / status.QuotaBytes;
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Loom.AspNetCore.Etcd;
+using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Health;
 

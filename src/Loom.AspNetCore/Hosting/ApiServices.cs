@@ -56,9 +56,7 @@ internal static class ApiServices
         services.AddSingleton<MaintenanceService>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClusterService>(provider, store()));
         services.AddSingleton<InspectionService>();
-        services.AddSingleton(provider =>
-            ActivatorUtilities.CreateInstance<PortRpcHandlers>(provider, store(), settings)
-        );
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<ClientPort>(provider, store(), settings));
         services.AddSingleton<AuthService>();
         services.AddSingleton<EventsService>();
         services.AddSingleton<AuditService>();

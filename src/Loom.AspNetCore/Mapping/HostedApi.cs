@@ -92,7 +92,7 @@ internal sealed class HostedApi : IAsyncDisposable
 
     /// <summary>The store is open.</summary>
     public void RegisterDoctorHandlers(Func<PortReport> facts, Func<IReadOnlyList<CertificateReport>> certificates) =>
-        services.GetRequiredService<PortRpcHandlers>().Start(facts, certificates);
+        services.GetRequiredService<ClientPort>().Start(facts, certificates);
 
     public ValueTask DisposeAsync() => services.DisposeAsync();
 

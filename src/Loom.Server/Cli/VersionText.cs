@@ -4,6 +4,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Health;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli;
 

@@ -1,7 +1,7 @@
 using System.IO.Hashing;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Store;
+using Loom.Store.Inspection;
 using static Loom.AspNetCore.Etcd.Protos.Maintenance;
 
 namespace Loom.Server.Demo;
@@ -70,9 +70,7 @@ internal sealed class DemoAudit(DemoCluster cluster, DemoLedger ledger)
         DateTime until = DateTime.UtcNow.AddSeconds(30);
         while (true)
         {
-            ClusterStatusResponse?[] all = await Task.WhenAll(
-                cluster.Nodes.Select(n => DemoCluster.StatusAsync(n, token))
-            );
+            MemberReport?[] all = await Task.WhenAll(cluster.Nodes.Select(n => DemoCluster.StatusAsync(n, token)));
             target = Math.Max(target, all.Max(s => s?.Revision ?? 0));
             if (all.All(s => s is not null && s.Revision >= target))
             {

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
@@ -78,7 +79,7 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
     public bool IsUp(string datacenter) => In(datacenter).All(n => n.IsRunning);
 
     /// <summary>What a node says of itself and its cluster, or null when it does not respond.</summary>
-    public static async Task<ClusterStatusResponse?> StatusAsync(DemoNode node, CancellationToken token)
+    public static async Task<MemberReport?> StatusAsync(DemoNode node, CancellationToken token)
     {
         if (!node.IsRunning)
         {
@@ -87,11 +88,12 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
 
         try
         {
-            return await node.CallAsync(
+            ClusterStatusResponse response = await node.CallAsync(
                 (invoker, options) => new Cluster.ClusterClient(invoker).StatusAsync(new(), options),
                 token,
                 TimeSpan.FromSeconds(1)
             );
+            return ReportJson.Read(response.Report);
         }
         catch (LoomException)
         {

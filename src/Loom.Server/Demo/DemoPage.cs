@@ -1,7 +1,7 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Raft;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
@@ -44,7 +44,7 @@ internal sealed class DemoPage(DemoCluster cluster, DemoNode node)
 
     private static async Task HandOverAsync(DemoNode from, CancellationToken token)
     {
-        ClusterStatusResponse? status = await DemoCluster.StatusAsync(from, token);
+        MemberReport? status = await DemoCluster.StatusAsync(from, token);
         ClusterMember? next = status?.Members.FirstOrDefault(member =>
             member is { Role: "voter", Missing: false } && member.Datacenter != from.Datacenter
         );

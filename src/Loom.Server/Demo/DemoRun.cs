@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Store;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
@@ -221,7 +221,7 @@ internal sealed class DemoRun(DemoOptions options, DemoCluster cluster, IDemoVie
             readRate = 0;
         while (!token.IsCancellationRequested)
         {
-            ClusterStatusResponse?[] all;
+            MemberReport?[] all;
             try
             {
                 all = await Task.WhenAll(cluster.Nodes.Select(n => DemoCluster.StatusAsync(n, token)));

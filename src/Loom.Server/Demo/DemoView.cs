@@ -1,9 +1,9 @@
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Demo;
 
 /// <summary>One replica as the picture shows it.</summary>
-internal sealed record NodeView(string Name, string Datacenter, bool IsRunning, ClusterStatusResponse? Status);
+internal sealed record NodeView(string Name, string Datacenter, bool IsRunning, MemberReport? Status);
 
 /// <summary>Everything that a view shows at one moment.</summary>
 internal sealed record DemoView

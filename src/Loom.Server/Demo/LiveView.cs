@@ -95,7 +95,7 @@ internal sealed class LiveView(LiveDisplayContext context) : IDemoView
 
         double rtt = status
             .Members.Where(m => m.Id != status.MemberId && m.RttMilliseconds > 0)
-            .Select(m => m.RttMilliseconds)
+            .Select(m => m.RttMilliseconds ?? 0)
             .DefaultIfEmpty(0)
             .Min();
         string role =

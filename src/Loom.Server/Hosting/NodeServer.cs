@@ -151,7 +151,7 @@ internal sealed class NodeServer : IAsyncDisposable
 
             application.Services.GetRequiredService<NodeMetrics>().Start();
             application
-                .Services.GetRequiredService<PortRpcHandlers>()
+                .Services.GetRequiredService<ClientPort>()
                 .Start(() => NodePortReport.Of(settings), tls is null ? null : () => tls.Certificates);
             await ListenAsync(application, settings, cancellationToken);
             return new NodeServer(application);

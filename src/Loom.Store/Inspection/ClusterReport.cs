@@ -1,4 +1,3 @@
-using Loom.Store.Diagnostics;
 using Loom.Store.Model;
 
 namespace Loom.Store.Inspection;
@@ -46,23 +45,8 @@ internal sealed record ExaminedMember
     /// <summary>The member that gathered the facts still got this one's pings at the end.</summary>
     public bool IsHeard { get; set; }
 
-    /// <summary>Null: it gave none; <see cref="Problem"/> says why.</summary>
+    /// <summary>With its part for root. Null: it gave none; <see cref="Problem"/> says why.</summary>
     public MemberReport? Facts { get; set; }
 
     public string? Problem { get; set; }
-
-    /// <summary>Null: it has no client port, or gave no response.</summary>
-    public PortReport? Port { get; set; }
-}
-
-/// <summary>What a member knows of its client port.</summary>
-internal sealed record PortReport
-{
-    /// <summary>Addresses that other machines reach without a certificate.</summary>
-    public IReadOnlyList<string> OpenUrls { get; set; } = [];
-
-    public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
-
-    /// <summary>By the names of the flags.</summary>
-    public SortedDictionary<string, string> Settings { get; set; } = [];
 }

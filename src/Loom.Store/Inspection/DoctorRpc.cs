@@ -3,17 +3,17 @@ using Loom.Raft;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>The requests between members that <c>loom doctor</c> and <c>loom debug collect</c> need.</summary>
+/// <summary>The requests between members that the dashboard, <c>loom doctor</c> and <c>loom debug collect</c> need.</summary>
 internal static class DoctorRpc
 {
-    /// <summary>Request: <see cref="Wait(TimeSpan)"/>. Response: <see cref="MemberReport"/>.</summary>
-    public const string Member = "loom.doctor";
+    /// <summary>Response: <see cref="MemberReport"/>, without its part for root.</summary>
+    public const string Report = "loom.report";
+
+    /// <summary>Request: <see cref="Wait(TimeSpan)"/>. Response: <see cref="MemberReport"/>, with all its parts.</summary>
+    public const string RootReport = "loom.report.root";
 
     /// <summary>Response: i64 ticks of the UTC clock, i64 applied index.</summary>
     public const string Probe = "loom.doctor.probe";
-
-    /// <summary>Response: <see cref="PortReport"/>. Only members with a client port respond.</summary>
-    public const string Port = "loom.doctor.port";
 
     /// <summary>Response: Prometheus' text. Only members with a client port respond.</summary>
     public const string Metrics = "loom.doctor.metrics";
@@ -23,7 +23,7 @@ internal static class DoctorRpc
     public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(15);
 
     /// <summary>The failure detector's own threshold: about two seconds without a ping.</summary>
-    public const double Suspected = 8;
+    private const double Suspected = 8;
 
     /// <summary>How long the caller waits for the response, as i32 milliseconds.</summary>
     public static byte[] Wait(TimeSpan wait)

@@ -1,80 +1,42 @@
-using Loom.Store.Diagnostics;
+using System.Text.Json.Serialization;
 
 namespace Loom.Store.Inspection;
 
 /// <summary>
-/// What a member finds when it examines itself. It holds no key, value, user or secret: bug reports carry it.
+/// The state of one member, as <c>loom status</c>, <c>loom doctor</c> and the dashboard show it (decision 0043).
+/// It holds no key, value, user or secret: bug reports carry it.
 /// </summary>
 /// <remarks>
+/// Each caller of the status gets the properties here, but for <see cref="Activity"/> and <see cref="Root"/>. A member
+/// without a state admits callers that have no token.
 /// Members of different versions exchange these records as JSON, so fields are only added. They have setters, because
 /// the generated reader drops the default of an <c>init</c> property that is absent.
 /// </remarks>
 internal sealed record MemberReport
 {
+    /// <summary>0: the cluster has not formed.</summary>
+    public ulong ClusterId { get; set; }
+
+    public ulong MemberId { get; set; }
+
+    public string Name { get; set; } = "";
+
     public string Version { get; set; } = "";
 
-    /// <summary>By this member's own clock.</summary>
-    public DateTimeOffset Time { get; set; }
-
-    public StatusReport Status { get; set; } = new();
-
-    /// <summary>Null: the file system did not respond; <see cref="DiskProblem"/> says why.</summary>
-    public DiskReport? Disk { get; set; }
-
-    public string? DiskProblem { get; set; }
-
-    /// <summary>The first damage that a read or the scrub has found in the record files. Null: none.</summary>
-    public string? RecordDamage { get; set; }
-
-    /// <summary>How many recent flushes of the log <see cref="FlushMilliseconds"/> is the median of.</summary>
-    public int Flushes { get; set; }
-
-    public double FlushMilliseconds { get; set; }
-
-    public ProcessReport Process { get; set; } = new();
-
-    /// <summary>Of the last minute.</summary>
-    public LoadReport Load { get; set; }
-
-    /// <summary>One for each other member.</summary>
-    public IReadOnlyList<LinkReport> Links { get; set; } = [];
-
-    /// <summary>Of the peer port.</summary>
-    public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
-
-    /// <summary>Addresses of the peer port that other machines reach without a certificate.</summary>
-    public IReadOnlyList<string> OpenPeerUrls { get; set; } = [];
-
-    /// <summary>An import from etcd has begun, and has not finished.</summary>
-    public bool IsImporting { get; set; }
-
-    /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
-    public string? BackupProblem { get; set; }
-
-    /// <summary>When the newest scheduled backup began. Null: there is none.</summary>
-    public DateTimeOffset? LastBackup { get; set; }
-
-    public double ElectionTimeoutMilliseconds { get; set; }
-
-    public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
-
-    /// <summary>By the names of <c>LoomOptions</c>.</summary>
-    public SortedDictionary<string, string> Settings { get; set; } = [];
-}
-
-/// <summary>The part of a member's status that the doctor checks, or that a bug report needs.</summary>
-internal sealed record StatusReport
-{
-    /// <summary>What it does now: leader, follower, candidate, standby, learner, forming, failed or stopped.</summary>
+    /// <summary>What it does now: leader, follower, candidate, standby, learner, observer, forming, failed or stopped.</summary>
     public string Role { get; set; } = "";
 
     public long Term { get; set; }
 
-    /// <summary>It knows a leader that has a quorum.</summary>
-    public bool HasLeader { get; set; }
+    /// <summary>0: no leader is known.</summary>
+    public ulong LeaderId { get; set; }
 
     /// <summary>It has heard no leader with a quorum for three election timeouts.</summary>
     public bool NoQuorum { get; set; }
+
+    /// <summary>It knows a leader that has a quorum.</summary>
+    [JsonIgnore]
+    public bool HasLeader => LeaderId != 0 && !NoQuorum;
 
     public long LastIndex { get; set; }
 
@@ -82,8 +44,7 @@ internal sealed record StatusReport
 
     public long AppliedIndex { get; set; }
 
-    public long CheckpointIndex { get; set; }
-
+    /// <summary>In hexadecimal. It is equal on all replicas at one applied index.</summary>
     public string ApplyHash { get; set; } = "";
 
     public long Revision { get; set; }
@@ -94,47 +55,84 @@ internal sealed record StatusReport
 
     public int FeatureLevel { get; set; }
 
-    /// <summary>The duration of a read lease; 0: the cluster has none.</summary>
-    public double ReadLeaseMilliseconds { get; set; }
-
-    public bool HoldsReadLease { get; set; }
-
     public long Keys { get; set; }
 
-    /// <summary>Of keys, with their history.</summary>
-    public long Versions { get; set; }
-
-    public int Watches { get; set; }
-
-    /// <summary>Those that this member feeds.</summary>
-    public int Observers { get; set; }
-
     public long LogBytes { get; set; }
+
+    public long SizeBytes { get; set; }
 
     public long SizeInUseBytes { get; set; }
 
     /// <summary>0: no limit.</summary>
     public long QuotaBytes { get; set; }
 
-    /// <summary>The kinds of the active alarms that name this member: NOSPACE, CORRUPT, LOWDISK.</summary>
-    public IReadOnlyList<string> OwnAlarms { get; set; } = [];
+    /// <summary>-1: not known.</summary>
+    public long DiskFreeBytes { get; set; }
 
-    /// <summary>The kinds of all active alarms.</summary>
-    public IReadOnlyList<string> Alarms { get; set; } = [];
+    /// <summary>The duration of a read lease; 0: the cluster has none.</summary>
+    public long ReadLeaseMilliseconds { get; set; }
 
-    /// <summary>Null: this member has no data yet, and cannot tell.</summary>
-    public bool? UsersEnabled { get; set; }
+    public bool HoldsReadLease { get; set; }
 
-    /// <summary>It receives the state of another member.</summary>
-    public bool CopiesData { get; set; }
+    /// <summary>Linearizable reads by its read lease.</summary>
+    public long LocalReadsLastMinute { get; set; }
 
-    /// <summary>The entry at which its data was found to differ from that of others; 0: none.</summary>
-    public long DiffersAt { get; set; }
+    /// <summary>Linearizable reads through the leader.</summary>
+    public long LeaderReadsLastMinute { get; set; }
 
-    /// <summary>Why its log or its applier waits for space.</summary>
-    public string? Pause { get; set; }
+    /// <summary>How many observers this member feeds.</summary>
+    public int Observers { get; set; }
 
+    /// <summary>An observer is not among the <see cref="Members"/>, and knows nothing of their connections.</summary>
+    public bool IsObserver { get; set; }
+
+    /// <summary>Of an observer: the member that feeds it. 0: it has none now.</summary>
+    public ulong SourceId { get; set; }
+
+    /// <summary>Null: it receives no state of another member now.</summary>
+    public CopyReport? Copy { get; set; }
+
+    /// <summary>Why it has failed.</summary>
     public string? Failure { get; set; }
 
+    /// <summary>What keeps it from forming a cluster, or from taking part in one.</summary>
+    public string? Problem { get; set; }
+
+    /// <summary>Why it refuses puts for the sake of disks.</summary>
+    public string? SpaceRefusal { get; set; }
+
+    /// <summary>What an operator should mend, in whole sentences: a certificate that expires, backups that fail.</summary>
+    public IReadOnlyList<string> Warnings { get; set; } = [];
+
+    /// <summary>The active alarms of the cluster, as applied here.</summary>
+    public IReadOnlyList<ClusterAlarm> Alarms { get; set; } = [];
+
+    /// <summary>What may be lost: "You can lose any one datacenter."</summary>
     public string Placement { get; set; } = "";
+
+    /// <summary>"majority" or "two-datacenters".</summary>
+    public string PlacementGoal { get; set; } = "";
+
+    /// <summary>On the leader: what the autopilot does now, and why.</summary>
+    public string? Autopilot { get; set; }
+
+    /// <summary>Each member of the configuration, this one too.</summary>
+    public IReadOnlyList<ClusterMember> Members { get; set; } = [];
+
+    /// <summary>For the dashboard and the doctor. Null in the response to the call of the status.</summary>
+    public ActivityReport? Activity { get; set; }
+
+    /// <summary>For root only. Null unless the doctor has asked.</summary>
+    public RootReport? Root { get; set; }
 }
+
+/// <summary>The state of another member, while it arrives.</summary>
+/// <param name="Bytes">What has arrived.</param>
+/// <param name="EstimatedBytes">About how much there is; 0: not known.</param>
+internal sealed record CopyReport(long Bytes, long EstimatedBytes);
+
+/// <summary>An active alarm.</summary>
+/// <param name="Kind">NOSPACE, CORRUPT or LOWDISK.</param>
+/// <param name="MemberId">The member that it names.</param>
+/// <param name="Automatic">The member raised it, and it clears itself. Any other stays until a call disarms it.</param>
+internal sealed record ClusterAlarm(string Kind, ulong MemberId, bool Automatic = false);

@@ -1,18 +1,32 @@
+using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Loom.Raft;
 
 namespace Loom.Store.Inspection;
 
-/// <summary>The facts as JSON: between members, to the command line, and in its output.</summary>
+/// <summary>The reports as JSON: between members, to the command line, and in its output.</summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    Converters = [typeof(HexadecimalId)],
     RespectNullableAnnotations = true,
     GenerationMode = JsonSourceGenerationMode.Metadata
 )]
 [JsonSerializable(typeof(ClusterReport))]
 internal sealed partial class ReportJson : JsonSerializerContext
 {
+    public static byte[] Write(MemberReport report) =>
+        JsonSerializer.SerializeToUtf8Bytes(report, Default.MemberReport);
+
+    /// <summary>Null: the text is no report.</summary>
+    public static MemberReport? Read(string text) => Read(Encoding.UTF8.GetBytes(text), Default.MemberReport);
+
+    /// <summary>Null: the member did not respond, or not with a report.</summary>
+    public static MemberReport? Read(MemberResponse response) =>
+        response.Problem is null ? Read(response.Bytes.Span, Default.MemberReport) : null;
+
     /// <summary>Null: the bytes are not of this form.</summary>
     public static T? Read<T>(ReadOnlySpan<byte> bytes, JsonTypeInfo<T> form)
         where T : class
@@ -26,4 +40,16 @@ internal sealed partial class ReportJson : JsonSerializerContext
             return null;
         }
     }
+}
+
+/// <summary>Ids are text, as people see them. JavaScript and jq would round a number of 64 bits.</summary>
+internal sealed class HexadecimalId : JsonConverter<ulong>
+{
+    public override ulong Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        ulong.TryParse(reader.GetString(), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
+            ? id
+            : throw new JsonException("An id is not hexadecimal.");
+
+    public override void Write(Utf8JsonWriter writer, ulong value, JsonSerializerOptions options) =>
+        writer.WriteStringValue(value.ToString("x", CultureInfo.InvariantCulture));
 }

@@ -3,6 +3,7 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Events;
+using Loom.Store.Inspection;
 using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Reads;
@@ -175,8 +176,8 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     /// <summary>Closing has ended.</summary>
     public bool IsClosed => isClosed;
 
-    /// <summary>What reports on this member to <c>loom doctor</c>. It is disposed of with the replica; null: none.</summary>
-    public IDisposable? Inspector { get; set; }
+    /// <summary>What reports on this member to other members. It is disposed of with the replica; null: none.</summary>
+    public MemberInspector? Inspector { get; set; }
 
     /// <summary>Throws from the moment at which closing begins.</summary>
     public void ThrowIfClosed()

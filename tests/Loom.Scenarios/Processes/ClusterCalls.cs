@@ -2,6 +2,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
+using Loom.Store.Inspection;
 using Loom.TestSupport;
 
 namespace Loom.Scenarios.Processes;
@@ -61,7 +62,7 @@ internal static class ClusterCalls
         cluster.UntilAsync(
             async () =>
             {
-                ClusterStatusResponse?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
+                MemberReport?[] all = await Task.WhenAll(cluster.Members.Select(cluster.StatusAsync));
 
                 // A new member knows its leader before it has applied the first entry, and has no state until then.
                 long target = Math.Max(1, all.Max(status => status?.AppliedIndex ?? 0));
@@ -73,15 +74,14 @@ internal static class ClusterCalls
         );
 
     /// <summary>Null: the call failed.</summary>
-    public static async Task<ClusterStatusResponse?> StatusAsync(this ProcessCluster cluster, MemberProcess member)
+    public static async Task<MemberReport?> StatusAsync(this ProcessCluster cluster, MemberProcess member)
     {
         try
         {
-            return await new AspNetCore.Admin.Protos.Cluster.ClusterClient(member.Channel).StatusAsync(
-                new ClusterStatusRequest(),
-                await cluster.RootAsync(member),
-                DateTime.UtcNow.AddSeconds(10)
-            );
+            ClusterStatusResponse response = await new AspNetCore.Admin.Protos.Cluster.ClusterClient(
+                member.Channel
+            ).StatusAsync(new ClusterStatusRequest(), await cluster.RootAsync(member), DateTime.UtcNow.AddSeconds(10));
+            return ReportJson.Read(response.Report);
         }
         catch (RpcException exception)
         {

@@ -278,8 +278,8 @@ internal sealed class ClientCommandTests
             (
                 json.RootElement.GetProperty("quorum").GetBoolean(),
                 member.GetProperty("state").GetString(),
-                member.GetProperty("revision").GetInt64(),
-                member.GetProperty("epoch").GetInt64()
+                member.GetProperty("report").GetProperty("revision").GetInt64(),
+                member.GetProperty("report").GetProperty("epoch").GetInt64()
             ),
             Is.EqualTo((true, "leader", 2, 0))
         );

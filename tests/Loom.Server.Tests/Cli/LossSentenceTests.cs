@@ -1,6 +1,6 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
 using Loom.Server.Cli.Diagnosis;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Tests.Cli;
 

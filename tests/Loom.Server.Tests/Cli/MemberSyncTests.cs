@@ -2,6 +2,7 @@ using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Cluster;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Tests.Cli;
 

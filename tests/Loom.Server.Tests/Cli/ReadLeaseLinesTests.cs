@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Diagnosis;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -20,11 +20,11 @@ internal sealed class ReadLeaseLinesTests
             HoldsReadLease = eastHolds,
         };
         ClusterMember west = new() { Id = 2, Name = "west" };
-        ClusterStatusResponse own = new()
+        MemberReport own = new()
         {
             LeaderId = eastLeads ? east.Id : west.Id,
             ReadLeaseMilliseconds = 1000,
-            Members = { east, west },
+            Members = [east, west],
         };
         StatusSurvey survey = new(own, [new(east, own), new(west, null)], DueIndex: 0);
         Assert.That(ReadLeaseLines.Of(survey).Single(), Is.EqualTo($"Read leases (1s) {text}"));

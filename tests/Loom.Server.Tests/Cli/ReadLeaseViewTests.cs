@@ -53,10 +53,10 @@ internal sealed class ReadLeaseViewTests
             },
             member =>
                 member.GetProperty("holds_read_lease").GetBoolean()
-                && member.TryGetProperty("local_reads_last_minute", out JsonElement local)
-                && local.GetInt64() > 0
+                && member.TryGetProperty("report", out JsonElement report)
+                && report.GetProperty("local_reads_last_minute").GetInt64() > 0
         );
-        Assert.That(south.TryGetProperty("leader_reads_last_minute", out _));
+        Assert.That(south.GetProperty("report").TryGetProperty("leader_reads_last_minute", out _));
         await UntilReadAsync("status", "Read leases (40s) are held by south1.\n", " on south1.\n");
 
         string east = await UntilMetricsAsync(0, "\nloom_raft_peer_holds_read_lease{peer=");
@@ -87,11 +87,11 @@ internal sealed class ReadLeaseViewTests
             },
             run =>
                 run.Examined == 3
-                && FactsOf(run, "south1") is { Status.HoldsReadLease: true, Load: { LocalReads: > 0, Writes: > 0 } }
-                && FactsOf(run, "east1").Links.All(link => Math.Abs(link.ClockFasterPercent ?? 100) < 1),
+                && FactsOf(run, "south1") is { HoldsReadLease: true, Root.Load: { LocalReads: > 0, Writes: > 0 } }
+                && FactsOf(run, "east1").Root!.Links.All(link => Math.Abs(link.ClockFasterPercent ?? 100) < 1),
             run => run.Run.ToString()
         );
-        Assert.That(FactsOf(doctor, "east1").Status.ReadLeaseMilliseconds, Is.EqualTo(40_000));
+        Assert.That(FactsOf(doctor, "east1").ReadLeaseMilliseconds, Is.EqualTo(40_000));
     }
 
     private static MemberReport FactsOf(DoctorRun run, string name) =>

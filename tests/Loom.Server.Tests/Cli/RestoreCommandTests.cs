@@ -126,7 +126,10 @@ internal sealed class RestoreCommandTests
         using JsonDocument status = JsonDocument.Parse(
             (await CommandRun.OfAsync("status", "--endpoints", url, "-o", "json")).Output
         );
-        Assert.That(status.RootElement.GetProperty("members")[0].GetProperty("epoch").GetInt64(), Is.EqualTo(1));
+        Assert.That(
+            status.RootElement.GetProperty("members")[0].GetProperty("report").GetProperty("epoch").GetInt64(),
+            Is.EqualTo(1)
+        );
         RpcException old = Assert.Throws<RpcException>(() =>
             kv.Range(new RangeRequest { Key = ByteString.CopyFromUtf8("a"), Revision = revision })
         )!;

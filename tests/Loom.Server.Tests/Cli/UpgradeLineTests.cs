@@ -1,6 +1,6 @@
 using System.Globalization;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Diagnosis;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -14,8 +14,8 @@ internal sealed class UpgradeLineTests
     [TestCase("0 0 0, 0 0 0, 0 0 0", null)]
     public void The_members_that_are_left_are_named_whichever_is_asked(string heard, string? left)
     {
-        ClusterStatusResponse[] responses = [.. heard.Split(", ").Select(Answer)];
-        foreach (ClusterStatusResponse asked in responses)
+        MemberReport[] responses = [.. heard.Split(", ").Select(Answer)];
+        foreach (MemberReport asked in responses)
         {
             Assert.That(
                 UpgradeLine.Of(asked, responses),
@@ -24,14 +24,14 @@ internal sealed class UpgradeLineTests
         }
     }
 
-    private static ClusterStatusResponse Answer(string versions)
+    private static MemberReport Answer(string versions)
     {
         string[] names = ["east", "west", "south"];
-        return new ClusterStatusResponse
+        return new MemberReport
         {
             Members =
-            {
-                versions
+            [
+                .. versions
                     .Split(' ')
                     .Select(
                         (version, i) =>
@@ -42,7 +42,7 @@ internal sealed class UpgradeLineTests
                                 ProtocolVersion = int.Parse(version, CultureInfo.InvariantCulture),
                             }
                     ),
-            },
+            ],
         };
     }
 }

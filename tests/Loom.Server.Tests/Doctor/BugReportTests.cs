@@ -55,6 +55,7 @@ internal sealed class BugReportTests
         // A node and an application with the same settings do not differ, and the application needs no client port.
         await DoctorRun.UntilAsync(run => run.IsWell(3), [.. east, .. Root]);
         await RefusesAllButRootAsync(cluster.At("refused.tar.gz"), east);
+        await ShowsUsersOnlyTheStatusAsync(east, Path.GetDirectoryName(cluster.At("any"))!);
 
         string[] online = [.. east, .. Root, "--wait", "15s"];
         Dictionary<string, string> files = await Wait.UntilAsync(
@@ -190,6 +191,19 @@ internal sealed class BugReportTests
                 Assert.That((run.Code, run.Output), Is.EqualTo((1, "")));
             }
         }
+    }
+
+    private static async Task ShowsUsersOnlyTheStatusAsync(string[] endpoint, string dataDirectories)
+    {
+        string[] status = ["status", "-o", "json", .. endpoint];
+        Assert.That((await CommandRun.OfAsync(status)).Error, Does.Contain("LOOM1050"));
+        CommandRun run = await Wait.UntilAsync(
+            () => CommandRun.OfAsync([.. status, "--user", $"ann-{Secret}:pw"]),
+            ended => ended.Output.Contains("\"report\":", StringComparison.Ordinal)
+        );
+        Assert.That(run.Output, Does.Contain("\"activity\":null,\"root\":null"));
+        Assert.That(run.Output, Does.Not.Contain("\"activity\":{").And.Not.Contain("\"root\":{"));
+        Assert.That(run.Output, Does.Not.Contain(dataDirectories));
     }
 
     /// <summary>Returns a token of root. A change of members puts the name of its user among the events.</summary>

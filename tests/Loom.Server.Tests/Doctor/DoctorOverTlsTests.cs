@@ -73,7 +73,7 @@ internal sealed class DoctorOverTlsTests
         await DoctorRun.UntilAsync(
             run =>
                 run.Names("no-quorum", "member-unknown west1", "member-unknown south1")
-                && run.Facts!.Members.Any(member => member.Facts is { Status: { NoQuorum: true, UsersEnabled: true } }),
+                && run.Facts!.Members.Any(member => member.Facts is { NoQuorum: true, Root.UsersEnabled: true }),
             As("root")
         );
     }

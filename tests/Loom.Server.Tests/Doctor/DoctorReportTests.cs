@@ -18,7 +18,7 @@ internal sealed class DoctorReportTests
     {
         Patient patient = new("x", "x", "x");
         Assert.That(Report(patient.Seen).Exit, Is.Zero, "a note");
-        patient["b"].Process.FileLimit = 1024;
+        patient["b"].Root!.Process.FileLimit = 1024;
         Assert.That(Report(patient.Seen).Exit, Is.EqualTo(8));
         patient.Kill("c");
         Assert.That(Report(patient.Seen).Exit, Is.EqualTo(9));
@@ -32,7 +32,7 @@ internal sealed class DoctorReportTests
     public void Each_form_has_the_code_what_was_seen_and_the_fix()
     {
         Patient patient = new();
-        patient["b"].Status.Failure = "two\nlines";
+        patient["b"].Failure = "two\nlines";
         string fix = Checks.MemberFailed.Fix;
 
         Assert.That(
@@ -62,8 +62,9 @@ internal sealed class DoctorReportTests
     public void Facts_of_another_version_are_read_and_facts_of_another_form_are_not()
     {
         MemberReport? other = ReportJson.Read("""{"version":"9","new_fact":[1]}"""u8, ReportJson.Default.MemberReport);
-        Assert.That((other!.Version, other.Links.Count, other.Status.Alarms.Count), Is.EqualTo(("9", 0, 0)));
-        Assert.That(ReportJson.Read("""{"links":null}"""u8, ReportJson.Default.MemberReport), Is.Null);
+        Assert.That((other!.Version, other.Members.Count, other.Alarms.Count), Is.EqualTo(("9", 0, 0)));
+        Assert.That(ReportJson.Read("""{"members":null}"""), Is.Null);
+        Assert.That(ReportJson.Read("""{"member_id":7}"""), Is.Null);
     }
 
     [Test]

@@ -50,7 +50,7 @@ internal sealed class Patient
 
     public ExaminedMember Member(string name) => Cluster.Members.Single(member => member.Name == name);
 
-    public LinkReport Link(string from, string to) => this[from].Links.Single(link => link.To == to);
+    public LinkReport Link(string from, string to) => this[from].Root!.Links.Single(link => link.To == to);
 
     public void Everywhere(Action<MemberReport> change) =>
         Cluster.Members.Select(member => member.Facts).OfType<MemberReport>().ToList().ForEach(change);
@@ -77,7 +77,7 @@ internal sealed class Patient
 
     public void MoveClock(string name, double milliseconds, double error = 1)
     {
-        foreach (LinkReport link in this[name].Links)
+        foreach (LinkReport link in this[name].Root!.Links)
         {
             link.ClockOffsetMilliseconds -= milliseconds;
             Link(link.To, name).ClockOffsetMilliseconds += milliseconds;
@@ -88,7 +88,7 @@ internal sealed class Patient
     /// <summary>The other clocks keep their rate.</summary>
     public void SpeedClock(string name, double percent, double error = 0.2)
     {
-        foreach (LinkReport link in this[name].Links)
+        foreach (LinkReport link in this[name].Root!.Links)
         {
             (link.ClockFasterPercent, Link(link.To, name).ClockFasterPercent) = (-percent, percent);
             link.ClockFasterErrorPercent = Link(link.To, name).ClockFasterErrorPercent = error;
@@ -98,21 +98,21 @@ internal sealed class Patient
     /// <summary>Turns read leases on.</summary>
     public Patient WithLeases(params string[] holders)
     {
-        Everywhere(member => member.Status.ReadLeaseMilliseconds = 1000);
-        Array.ForEach(holders, holder => this[holder].Status.HoldsReadLease = true);
+        Everywhere(member => member.ReadLeaseMilliseconds = 1000);
+        Array.ForEach(holders, holder => this[holder].HoldsReadLease = true);
         return this;
     }
 
     /// <summary>A minute in which one member read. Both figures are for a second.</summary>
     public Patient WithLoad(string reader, long reads, long writes)
     {
-        Everywhere(member => member.Load = new LoadReport(60, 0, 0, 60 * writes));
-        this[reader].Load = this[reader].Status.HoldsReadLease
-            ? this[reader].Load with
+        Everywhere(member => member.Root!.Load = new LoadReport(60, 0, 0, 60 * writes));
+        this[reader].Root!.Load = this[reader].HoldsReadLease
+            ? this[reader].Root!.Load with
             {
                 LocalReads = 60 * reads,
             }
-            : this[reader].Load with
+            : this[reader].Root!.Load with
             {
                 LeaderReads = 60 * reads,
             };
@@ -128,40 +128,42 @@ internal sealed class Patient
             Datacenter = datacenter,
             Role = "voter",
             IsHeard = true,
-            Port = new PortReport { Settings = new() { ["max-request-bytes"] = "1572864" } },
             Facts = new MemberReport
             {
                 Version = "1.0.0",
-                Time = Now,
-                Status = new StatusReport
+                MemberId = Convert.ToUInt64(name, 16),
+                Role = name == "a" ? "leader" : "follower",
+                LeaderId = 0xa,
+                SizeInUseBytes = 100 * MiB,
+                QuotaBytes = 2000 * MiB,
+                Activity = new(),
+                Root = new RootReport
                 {
-                    Role = name == "a" ? "leader" : "follower",
-                    HasLeader = true,
+                    Time = Now,
                     UsersEnabled = false,
-                    SizeInUseBytes = 100 * MiB,
-                    QuotaBytes = 2000 * MiB,
+                    Port = new PortReport { Settings = new() { ["max-request-bytes"] = "1572864" } },
+                    Disk = new DiskReport
+                    {
+                        FileSystem = "ext4",
+                        FreeBytes = 50_000 * MiB,
+                        TotalBytes = 5_000_000 * MiB,
+                        MinFreeBytes = 64 * MiB,
+                    },
+                    Flushes = 64,
+                    FlushMilliseconds = 2,
+                    Process = new ProcessReport
+                    {
+                        ResidentBytes = 200 * MiB,
+                        MemoryLimitBytes = 1000 * MiB,
+                        RecordMemoryBytes = 96 * MiB,
+                        OpenFiles = 100,
+                        FileLimit = 10_000,
+                    },
+                    Certificates = [Certificate(100, 265)],
+                    ElectionTimeoutMilliseconds = 1000,
+                    Settings = new() { ["ElectionTimeout"] = "1 s", ["DataDirectory"] = "/data/" + name },
+                    Links = [.. all.Where(other => other != name).Select(GoodLink)],
                 },
-                Disk = new DiskReport
-                {
-                    FileSystem = "ext4",
-                    FreeBytes = 50_000 * MiB,
-                    TotalBytes = 5_000_000 * MiB,
-                    MinFreeBytes = 64 * MiB,
-                },
-                Flushes = 64,
-                FlushMilliseconds = 2,
-                Process = new ProcessReport
-                {
-                    ResidentBytes = 200 * MiB,
-                    MemoryLimitBytes = 1000 * MiB,
-                    RecordMemoryBytes = 96 * MiB,
-                    OpenFiles = 100,
-                    FileLimit = 10_000,
-                },
-                Certificates = [Certificate(100, 265)],
-                ElectionTimeoutMilliseconds = 1000,
-                Settings = new() { ["ElectionTimeout"] = "1 s", ["DataDirectory"] = "/data/" + name },
-                Links = [.. all.Where(other => other != name).Select(GoodLink)],
             },
         };
 

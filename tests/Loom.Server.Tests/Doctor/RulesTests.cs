@@ -19,11 +19,7 @@ internal sealed class RulesTests
         ("paused queue", p => p.Cluster.Queues = [new() { IsPaused = true }], "Note queue-paused"),
         ("killed", p => p.Kill("c"), "Critical member-down c"),
         ("two killed", KillTwo, "Critical no-quorum; Warning member-unknown b; Warning member-unknown c"),
-        (
-            "alone without a quorum",
-            p => (p["b"].Status.HasLeader, p["b"].Status.NoQuorum) = (false, true),
-            "Critical member-cut-off b"
-        ),
+        ("alone without a quorum", p => p["b"].NoQuorum = true, "Critical member-cut-off b"),
         ("just frozen", p => Freeze(p, isHeard: false), "Critical member-down c"),
         ("slow, and its pings arrive", p => Freeze(p, isHeard: true), "Warning not-examined c"),
         (
@@ -31,17 +27,13 @@ internal sealed class RulesTests
             p => (p.Link("a", "b").HasAnswered, p.Link("a", "b").IsLate) = (false, true),
             ""
         ),
-        ("electing", p => p.Everywhere(m => m.Status.HasLeader = false), "Critical no-leader"),
-        (
-            "long without a leader",
-            p => p.Everywhere(m => (m.Status.HasLeader, m.Status.NoQuorum) = (false, true)),
-            "Critical no-quorum"
-        ),
-        ("failed", p => p["b"].Status.Failure = "the disk broke", "Critical member-failed b"),
-        ("other data", p => p["b"].Status.DiffersAt = 7, "Critical data-differs b"),
-        ("alarm CORRUPT", p => p.Everywhere(m => m.Status.Alarms = ["CORRUPT"]), "Critical data-differs"),
+        ("electing", p => p.Everywhere(m => m.LeaderId = 0), "Critical no-leader"),
+        ("long without a leader", p => p.Everywhere(m => m.NoQuorum = true), "Critical no-quorum"),
+        ("failed", p => p["b"].Failure = "the disk broke", "Critical member-failed b"),
+        ("other data", p => p["b"].Root!.DiffersAt = 7, "Critical data-differs b"),
+        ("alarm CORRUPT", p => p.Everywhere(m => m.Alarms = [new("CORRUPT", 0xb)]), "Critical data-differs"),
         ("behind", p => p.Link("b", "a").EntriesBehind = 5, "Warning member-lags b"),
-        ("copying", p => (p.Link("b", "a").EntriesBehind, p["b"].Status.CopiesData) = (5, true), "Note member-lags b"),
+        ("copying", p => (p.Link("b", "a").EntriesBehind, p["b"].Copy) = (5, new(0, 0)), "Note member-lags b"),
         ("cut between two followers", p => Cut(p, "b", "c", "refused"), "Warning link-cut b,c"),
         ("one way", p => Cut(p, "b", "c", null), "Warning link-one-way b,c"),
         ("cut from the asked member", CutFromAsked, "Warning link-cut a,c; Warning not-examined c"),
@@ -63,106 +55,115 @@ internal sealed class RulesTests
         ("far reads beside many writes", p => p.WithLoad("b", reads: 99, writes: 20), ""),
         ("many reads on the leader", p => p.WithLoad("a", reads: 1000, writes: 0), ""),
         ("many near reads", p => p.WithLoad("b", 1000, 0).Link("b", "a").RoundTripMilliseconds = 4.9, ""),
-        ("many reads just after a start", p => p.WithLoad("b", 1000, 0)["b"].Load = new(9, 0, 1000, 0), ""),
+        ("many reads just after a start", p => p.WithLoad("b", 1000, 0)["b"].Root!.Load = new(9, 0, 1000, 0), ""),
         ("many far reads by lease", p => p.WithLeases("b").WithLoad("b", reads: 1000, writes: 10), ""),
         ("a holder that seldom reads", p => p.WithLeases("b").WithLoad("b", 1, 10), "Note read-lease-costly b"),
-        ("a leader that has caught up", p => p.WithLeases("b").WithLoad("b", 0, 1)["a"].Load = new(60, 0, 0, 9000), ""),
-        ("a holder that reads enough", p => p.WithLeases("b").WithLoad("b", reads: 2, writes: 19), ""),
-        ("an idle holder beside few writes", p => p.WithLeases("b").WithLoad("b", reads: 0, writes: 9), ""),
-        ("disk with room", p => p["b"].Disk!.FreeBytes = 576 * MiB, ""),
-        ("disk low", p => p["b"].Disk!.FreeBytes = 575 * MiB, "Warning disk-low b"),
         (
-            "no room for a snapshot",
-            p => (p["b"].Disk!.FreeBytes, p["b"].Status.SizeInUseBytes) = (900 * MiB, 1000 * MiB),
-            "Warning disk-low b"
-        ),
-        ("disk below its limit", p => p["b"].Disk!.FreeBytes = 63 * MiB, "Critical disk-full b"),
-        ("alarm LOWDISK", p => p["b"].Status.OwnAlarms = ["LOWDISK"], "Critical disk-full b"),
-        ("paused", p => p["b"].Status.Pause = "no space", "Critical disk-full b"),
-        ("enough inodes", p => p["b"].Disk!.FreeInodes = 100, ""),
-        ("few inodes", p => p["b"].Disk!.FreeInodes = 99, "Warning disk-low b"),
-        ("no inodes", p => p["b"].Disk!.FreeInodes = 0, "Critical disk-full b"),
-        ("import runs", p => p["b"].IsImporting = true, "Warning import-unfinished"),
-        ("a record file is damaged", p => p["b"].RecordDamage = "hlog.log.3 is damaged.", "Critical records-damaged b"),
-        ("backups fail", p => p["b"].BackupProblem = "No space.", "Warning backup-fails b"),
-        ("file system hangs", p => p["b"].Disk = null, "Warning disk-unreadable b"),
-        ("flush at the limit", p => p["b"].FlushMilliseconds = 50, ""),
-        ("flush slow", p => p["b"].FlushMilliseconds = 51, "Warning disk-slow b"),
-        ("flush very slow", p => p["b"].FlushMilliseconds = 501, "Critical disk-slow b"),
-        ("a few slow flushes", p => (p["b"].Flushes, p["b"].FlushMilliseconds) = (9, 400), ""),
-        ("tmpfs", p => p["b"].Disk!.FileSystem = "tmpfs", "Warning data-in-memory b"),
-        ("nfs", p => p["b"].Disk!.FileSystem = "nfs4", "Warning data-not-local b"),
-        ("quota with room", p => p["b"].Status.SizeInUseBytes = 1599 * MiB, ""),
-        ("quota near", p => p.Everywhere(m => m.Status.SizeInUseBytes = 1600 * MiB), "Warning quota-near"),
-        ("the smallest quota", p => p["c"].Status.QuotaBytes = 100 * MiB, "Critical quota-reached"),
-        ("half is history", p => p.Everywhere(m => (m.Status.Keys, m.Status.Versions) = (1000, 2000)), ""),
-        (
-            "most is history",
-            p => p.Everywhere(m => (m.Status.Keys, m.Status.Versions) = (1000, 2001)),
-            "Warning history-large"
-        ),
-        ("little history", p => p.Everywhere(m => (m.Status.SizeInUseBytes, m.Status.Versions) = (63 * MiB, 2001)), ""),
-        (
-            "history as chosen",
-            p => p.Everywhere(m => (m.Settings["AutoCompactionPeriod"], m.Status.Versions) = ("1 h", 2001)),
+            "a leader that has caught up",
+            p => p.WithLeases("b").WithLoad("b", 0, 1)["a"].Root!.Load = new(60, 0, 0, 9000),
             ""
         ),
-        ("no quota", p => p.Everywhere(m => m.Status.QuotaBytes = 0), ""),
-        ("alarm NOSPACE", p => p.Everywhere(m => m.Status.Alarms = ["NOSPACE"]), "Critical quota-reached"),
-        ("memory with room", p => p["b"].Process.ResidentBytes = 899 * MiB, ""),
-        ("memory used", p => p["b"].Process.ResidentBytes = 901 * MiB, "Warning memory-low b"),
-        ("memory small", p => p["b"].Process.MemoryLimitBytes = 223 * MiB, "Warning memory-low b"),
-        ("limits unknown", p => p["b"].Process = new(), ""),
-        ("enough files", p => p["b"].Process.FileLimit = 4096, ""),
-        ("few files", p => p["b"].Process.FileLimit = 4095, "Warning file-limit-low b"),
-        ("files used", p => p["b"].Process.OpenFiles = 8000, "Warning files-near-limit b"),
-        ("certificate with 31 days", p => p["b"].Certificates = [Certificate(334, 31)], ""),
+        ("a holder that reads enough", p => p.WithLeases("b").WithLoad("b", reads: 2, writes: 19), ""),
+        ("an idle holder beside few writes", p => p.WithLeases("b").WithLoad("b", reads: 0, writes: 9), ""),
+        ("disk with room", p => p["b"].Root!.Disk!.FreeBytes = 576 * MiB, ""),
+        ("disk low", p => p["b"].Root!.Disk!.FreeBytes = 575 * MiB, "Warning disk-low b"),
+        (
+            "no room for a snapshot",
+            p => (p["b"].Root!.Disk!.FreeBytes, p["b"].SizeInUseBytes) = (900 * MiB, 1000 * MiB),
+            "Warning disk-low b"
+        ),
+        ("disk below its limit", p => p["b"].Root!.Disk!.FreeBytes = 63 * MiB, "Critical disk-full b"),
+        ("alarm LOWDISK", p => p["b"].Alarms = [new("LOWDISK", 0xb)], "Critical disk-full b"),
+        ("alarm LOWDISK of no member", p => p["b"].Alarms = [new("LOWDISK", 0xf)], ""),
+        ("paused", p => p["b"].Activity!.Pause = "no space", "Critical disk-full b"),
+        ("enough inodes", p => p["b"].Root!.Disk!.FreeInodes = 100, ""),
+        ("few inodes", p => p["b"].Root!.Disk!.FreeInodes = 99, "Warning disk-low b"),
+        ("no inodes", p => p["b"].Root!.Disk!.FreeInodes = 0, "Critical disk-full b"),
+        ("import runs", p => p["b"].Root!.IsImporting = true, "Warning import-unfinished"),
+        (
+            "a record file is damaged",
+            p => p["b"].Root!.RecordDamage = "hlog.log.3 is damaged.",
+            "Critical records-damaged b"
+        ),
+        ("backups fail", p => p["b"].Root!.BackupProblem = "No space.", "Warning backup-fails b"),
+        ("file system hangs", p => p["b"].Root!.Disk = null, "Warning disk-unreadable b"),
+        ("flush at the limit", p => p["b"].Root!.FlushMilliseconds = 50, ""),
+        ("flush slow", p => p["b"].Root!.FlushMilliseconds = 51, "Warning disk-slow b"),
+        ("flush very slow", p => p["b"].Root!.FlushMilliseconds = 501, "Critical disk-slow b"),
+        ("a few slow flushes", p => (p["b"].Root!.Flushes, p["b"].Root!.FlushMilliseconds) = (9, 400), ""),
+        ("tmpfs", p => p["b"].Root!.Disk!.FileSystem = "tmpfs", "Warning data-in-memory b"),
+        ("nfs", p => p["b"].Root!.Disk!.FileSystem = "nfs4", "Warning data-not-local b"),
+        ("quota with room", p => p["b"].SizeInUseBytes = 1599 * MiB, ""),
+        ("quota near", p => p.Everywhere(m => m.SizeInUseBytes = 1600 * MiB), "Warning quota-near"),
+        ("the smallest quota", p => p["c"].QuotaBytes = 100 * MiB, "Critical quota-reached"),
+        ("half is history", p => p.Everywhere(m => (m.Keys, m.Root!.Versions) = (1000, 2000)), ""),
+        ("most is history", p => p.Everywhere(m => (m.Keys, m.Root!.Versions) = (1000, 2001)), "Warning history-large"),
+        ("little history", p => p.Everywhere(m => (m.SizeInUseBytes, m.Root!.Versions) = (63 * MiB, 2001)), ""),
+        (
+            "history as chosen",
+            p => p.Everywhere(m => (m.Root!.Settings["AutoCompactionPeriod"], m.Root!.Versions) = ("1 h", 2001)),
+            ""
+        ),
+        ("no quota", p => p.Everywhere(m => m.QuotaBytes = 0), ""),
+        ("alarm NOSPACE", p => p.Everywhere(m => m.Alarms = [new("NOSPACE", 0xb)]), "Critical quota-reached"),
+        ("memory with room", p => p["b"].Root!.Process.ResidentBytes = 899 * MiB, ""),
+        ("memory used", p => p["b"].Root!.Process.ResidentBytes = 901 * MiB, "Warning memory-low b"),
+        ("memory small", p => p["b"].Root!.Process.MemoryLimitBytes = 223 * MiB, "Warning memory-low b"),
+        ("limits unknown", p => p["b"].Root!.Process = new(), ""),
+        ("enough files", p => p["b"].Root!.Process.FileLimit = 4096, ""),
+        ("few files", p => p["b"].Root!.Process.FileLimit = 4095, "Warning file-limit-low b"),
+        ("files used", p => p["b"].Root!.Process.OpenFiles = 8000, "Warning files-near-limit b"),
+        ("certificate with 31 days", p => p["b"].Root!.Certificates = [Certificate(334, 31)], ""),
         (
             "certificate with 29 days",
-            p => p["b"].Certificates = [Certificate(336, 29)],
+            p => p["b"].Root!.Certificates = [Certificate(336, 29)],
             "Warning certificate-expiring b"
         ),
-        ("short certificate, renewed in time", p => p["b"].Certificates = [Certificate(2, 1)], ""),
+        ("short certificate, renewed in time", p => p["b"].Root!.Certificates = [Certificate(2, 1)], ""),
         (
             "short certificate, overdue",
-            p => p["b"].Certificates = [Certificate(2.5, 0.5)],
+            p => p["b"].Root!.Certificates = [Certificate(2.5, 0.5)],
             "Warning certificate-expiring b"
         ),
         (
             "client certificate expired",
-            p => p.Member("b").Port!.Certificates = [Certificate(9, -1)],
+            p => p["b"].Root!.Port!.Certificates = [Certificate(9, -1)],
             "Critical certificate-invalid b"
         ),
         (
             "certificate of the future",
-            p => p["b"].Certificates = [Certificate(-1, 99)],
+            p => p["b"].Root!.Certificates = [Certificate(-1, 99)],
             "Critical certificate-invalid b"
         ),
-        ("wrong key", p => p["b"].Certificates = [new() { Problem = "wrong key" }], "Warning certificate-unusable b"),
+        (
+            "wrong key",
+            p => p["b"].Root!.Certificates = [new() { Problem = "wrong key" }],
+            "Warning certificate-unusable b"
+        ),
         (
             "public without users",
-            p => p.Member("b").Port!.OpenUrls = ["http://0.0.0.0:2379"],
+            p => p["b"].Root!.Port!.OpenUrls = ["http://0.0.0.0:2379"],
             "Warning client-port-open b"
         ),
         (
             "public with users",
-            p => (p.Member("b").Port!.OpenUrls, p["b"].Status.UsersEnabled) = (["http://0.0.0.0:2379"], true),
+            p => (p["b"].Root!.Port!.OpenUrls, p["b"].Root!.UsersEnabled) = (["http://0.0.0.0:2379"], true),
             ""
         ),
-        ("peer port public", p => p["b"].OpenPeerUrls = ["http://0.0.0.0:2380"], "Warning peer-port-open b"),
+        ("peer port public", p => p["b"].Root!.OpenPeerUrls = ["http://0.0.0.0:2380"], "Warning peer-port-open b"),
         ("other version", p => p["b"].Version = "1.1.0", "Warning versions-differ"),
         ("too old to be examined", MakeOld, "Warning not-examined c; Warning versions-differ"),
-        ("other timeout", p => p["b"].Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),
+        ("other timeout", p => p["b"].Root!.Settings["ElectionTimeout"] = "2 s", "Warning settings-differ"),
         (
             "other request size",
-            p => p.Member("b").Port!.Settings["max-request-bytes"] = "1024",
+            p => p["b"].Root!.Port!.Settings["max-request-bytes"] = "1024",
             "Warning settings-differ"
         ),
-        ("a setting that one version lacks", p => p["b"].Settings.Clear(), ""),
-        ("embedded", p => p.Member("b").Port = null, ""),
+        ("a setting that one version lacks", p => p["b"].Root!.Settings.Clear(), ""),
+        ("embedded", p => p["b"].Root!.Port = null, ""),
         (
             "mistyped datacenter",
-            p => p.Everywhere(m => m.PreferredDatacenters = ["east", "wset"]),
+            p => p.Everywhere(m => m.Root!.PreferredDatacenters = ["east", "wset"]),
             "Warning datacenter-unknown a,b,c"
         ),
         ("two voters", p => p.Member("c").Role = "standby", "Warning too-few-voters"),
@@ -230,7 +231,7 @@ internal sealed class RulesTests
         Patient patient = new();
         patient.MoveClock("b", -90_000);
         patient.WithLoad("b", reads: 500, writes: 3).SpeedClock("b", -8.33);
-        patient["c"].Settings["ElectionTimeout"] = "2 s";
+        patient["c"].Root!.Settings["ElectionTimeout"] = "2 s";
         Cut(patient, "a", "c", null);
         Assert.That(
             Diagnosis.Of(patient.Seen).Select(finding => finding.Seen),

@@ -52,7 +52,7 @@ internal sealed class SeededFaultsTests
                 },
                 "data-in-memory west"
             );
-            Assert.That(moved.Facts!.Members.Single(one => one.Name == "east").Facts!.Flushes, Is.Positive);
+            Assert.That(moved.Facts!.Members.Single(one => one.Name == "east").Facts!.Root!.Flushes, Is.Positive);
         }
         finally
         {

@@ -58,14 +58,17 @@ internal sealed class GuardTests : BrowserTest
         StreamReader[] streams = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => calls.StreamAsync()));
         Assert.That(await calls.StatusAsync("stream"), Is.EqualTo(HttpStatusCode.TooManyRequests));
 
-        // A pulse says when it was taken. Streams with a sampler each would have a hundred times between them.
+        // A report says when it was taken. Streams with a sampler each would have a hundred times between them.
         JsonNode?[] frames = [];
         await Wait.UntilAsync(async () =>
         {
             frames = await Task.WhenAll(streams.Select(Calls.NextAsync));
-            return frames.All(frame => frame!["members"]![0]!["pulse"] is not null);
+            return frames.All(frame => frame!["members"]![0]!["report"] is not null);
         });
-        double[] times = [.. frames.Select(frame => (double)frame!["members"]![0]!["pulse"]!["upSeconds"]!)];
+        double[] times =
+        [
+            .. frames.Select(frame => (double)frame!["members"]![0]!["report"]!["activity"]!["up_seconds"]!),
+        ];
         Assert.That(times.Distinct().Count(), Is.LessThanOrEqualTo(3 + times.Max() - times.Min()));
 
         Array.ForEach(streams, stream => stream.Dispose());

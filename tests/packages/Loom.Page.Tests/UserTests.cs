@@ -65,6 +65,29 @@ internal sealed class UserTests : BrowserTest
     }
 
     [Test]
+    public async Task A_user_gets_only_the_fields_of_a_report_that_the_page_shows()
+    {
+        await using Fleet fleet = await new Fleet().StartAsync("east1");
+        await fleet.AddUsersAsync("east1");
+        using Calls calls = new(fleet.Url("east1"));
+        await calls.LogInAsync("ann");
+        using StreamReader stream = await calls.StreamAsync();
+        JsonNode? report;
+        do
+        {
+            report = (await NextAsync(stream))!["members"]![0]!["report"];
+        } while (report is null);
+
+        Assert.That(
+            string.Join(' ', report.AsObject().Select(field => field.Key)),
+            Is.EqualTo(
+                "role commit_index applied_index disk_free_bytes holds_read_lease observers copy failure space_refusal "
+                    + "warnings autopilot activity version members"
+            )
+        );
+    }
+
+    [Test]
     public async Task An_open_stream_loses_what_a_revoked_role_allowed_and_ends_with_its_user()
     {
         await using Fleet fleet = await new Fleet().StartAsync("east1");

@@ -28,7 +28,7 @@ export function take(frame) {
     member.datacenter ||= "unknown";
     member.leads = member === leader;
     [member.state, member.tone] = stateOf(member, leader);
-    member.load = loadOf(member.pulse, before.get(member.id));
+    member.load = loadOf(member.report?.activity, before.get(member.id));
     member.rtt = leader && !member.leads ? roundTrip([leader], [member]) : null;
     member.lag = lagOf(member, leader);
     member.jobs = knowsJobs ? (frame.workers[workerOf(member)] ?? 0) : null;
@@ -50,10 +50,13 @@ export function forget() {
 
 /** The shortest round trip that a member of one group has measured to one of the other. Null: no connection. */
 export function roundTrip(one, other) {
-  const from = (a, b) => a.flatMap((x) => b.map((y) => x.pulse?.peers[y.id]?.rtt));
+  const from = (a, b) => a.flatMap((x) => b.map((y) => peerOf(x, y)?.rtt_milliseconds));
   const known = [...from(one, other), ...from(other, one)].filter((rtt) => rtt != null);
   return known.length ? Math.min(...known) : null;
 }
+
+/** What one member reports of another. Undefined: it does not hear the other. */
+const peerOf = (member, other) => member.report?.members.find(({ id }) => id === other.id);
 
 /** The linearizable reads of these members in a second, and the share that needed no packet. NaN: there were none. */
 export function readsOf(members) {
@@ -63,9 +66,12 @@ export function readsOf(members) {
 }
 
 /** Without a leader, this page's member cannot tell a dead member from its own broken network. */
-function stateOf({ condition, pulse }, leader) {
+function stateOf({ condition, report }, leader) {
   if (condition === "Unheard" && !leader) return ["unknown", "plain"];
-  if (condition === "Behind" && pulse?.copied != null) return [`copying ${Math.round(100 * pulse.copied)} %`, "warn"];
+  if (condition === "Behind" && report?.copy?.estimated_bytes > 0) {
+    const share = Math.min(1, report.copy.bytes / report.copy.estimated_bytes);
+    return [`copying ${Math.round(100 * share)} %`, "warn"];
+  }
   return STATES[condition];
 }
 
@@ -75,24 +81,32 @@ function toneOf(members) {
 
 /** Entries that the leader has committed and the member lacks, or that the member has still to apply. */
 function lagOf(member, leader) {
-  const lags = [leader?.pulse?.peers[member.id]?.lag, member.pulse && member.pulse.commit - member.pulse.applied];
-  return leader && lags.some((lag) => lag != null) ? Math.max(...lags.map((lag) => lag ?? 0)) : null;
+  if (!leader) return null;
+
+  // Each difference is of one report. The reports of two members are a round trip apart. A leader that has just
+  // stepped down reports no index.
+  const [seen, own] = [peerOf(leader, member), member.report];
+  const lags = [
+    seen && leader.report.role === "leader" ? leader.report.commit_index - seen.match_index : null,
+    own ? own.commit_index - own.applied_index : null,
+  ].filter((lag) => lag != null);
+  return lags.length ? Math.max(0, ...lags) : null;
 }
 
-function loadOf(pulse, before) {
-  const old = before?.pulse;
-  if (!pulse || !old) return null;
-  const seconds = pulse.upSeconds - old.upSeconds;
+function loadOf(now, before) {
+  const old = before?.report?.activity;
+  if (!now || !old) return null;
+  const seconds = now.up_seconds - old.up_seconds;
   if (seconds === 0) return before.load; // The member's next response is late.
   const counted = new Map(old.writes);
-  const buckets = pulse.writes.map(([micros, all]) => [micros / 1000, (all - (counted.get(micros) ?? 0)) / seconds]);
+  const buckets = now.writes.map(([micros, all]) => [micros / 1000, (all - (counted.get(micros) ?? 0)) / seconds]);
   if (seconds < 0 || buckets.some(([, writes]) => writes < 0)) return null; // It has restarted.
   return {
     ...figures(buckets),
-    failed: (pulse.failed - old.failed) / seconds,
-    cpu: (pulse.cpuSeconds - old.cpuSeconds) / seconds,
-    localReads: (pulse.localReads - old.localReads) / seconds,
-    leaderReads: (pulse.leaderReads - old.leaderReads) / seconds,
+    failed: (now.failed_writes - old.failed_writes) / seconds,
+    cpu: (now.cpu_seconds - old.cpu_seconds) / seconds,
+    localReads: (now.local_reads - old.local_reads) / seconds,
+    leaderReads: (now.leader_reads - old.leader_reads) / seconds,
   };
 }
 

@@ -48,7 +48,7 @@ function place(n, width, height) {
 function measure(one, other) {
   const rtt = roundTrip(one, other);
   if (rtt != null) return { text: millis(rtt), tone: "" };
-  const isKnown = [...one, ...other].some(({ pulse }) => pulse);
+  const isKnown = [...one, ...other].some(({ report }) => report);
   return isKnown ? { text: "no link", tone: ".bad" } : { text: "unknown", tone: ".plain" };
 }
 

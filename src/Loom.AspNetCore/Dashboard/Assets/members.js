@@ -36,14 +36,14 @@ const COLUMNS = [
   ["Writes/s", ({ load }) => rate(load?.writes), "number"],
   ["p99", ({ load }) => millis(load?.p99), "number"],
   ["CPU", ({ load }) => (load ? `${count(100 * load.cpu)} %` : "–"), "number"],
-  ["Memory", ({ pulse }) => size(pulse?.memory), "number"],
-  ["Disk free", ({ pulse }) => size(pulse?.diskFree >= 0 ? pulse.diskFree : null), "number"],
-  ["Up for", ({ pulse }) => duration(pulse?.upSeconds), "number"],
+  ["Memory", ({ report }) => size(report?.activity.memory_bytes), "number"],
+  ["Disk free", ({ report }) => size(report?.disk_free_bytes >= 0 ? report.disk_free_bytes : null), "number"],
+  ["Up for", ({ report }) => duration(report?.activity.up_seconds), "number"],
 ];
 
 const READS = [
   ["Member", (member) => h("b", member.name)],
-  ["Lease", ({ pulse }) => (pulse ? (pulse.readLease ? "held" : "none") : "–")],
+  ["Lease", ({ report }) => (report ? (report.holds_read_lease ? "held" : "none") : "–")],
   ["Linearizable reads/s", (member) => rate(member.load && readsOf([member]).all), "number"],
   ["Local", (member) => percent(readsOf([member]).share), "number"],
 ];
@@ -51,7 +51,7 @@ const READS = [
 const ADDRESSES = [
   ["Member", (member) => h("b", member.name)],
   ["Id", (member) => h("span.code", member.id)],
-  ["Version", ({ pulse }) => pulse?.version ?? "–"],
+  ["Version", ({ report }) => report?.version ?? "–"],
   ["Peer URLs", (member) => h("span.code", member.peerUrls.join(", "))],
   ["Client URLs", (member) => h("span.code", member.clientUrls.join(", ") || "–")],
 ];

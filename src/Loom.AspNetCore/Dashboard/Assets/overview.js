@@ -52,16 +52,17 @@ export const overview = ({ span }, draw) => {
 
 export const stateBadge = (member) => badge(member.tone, member.state);
 export const roleBadge = (member) => (member.leads ? badge("lead", "leader") : member.role);
-const observersOf = (members) => members.reduce((all, { pulse }) => all + (pulse?.observers ?? 0), 0);
+const observersOf = (members) => members.reduce((all, { report }) => all + (report?.observers ?? 0), 0);
 
 function verdict({ verdict: { tone, headline, details }, members, alarms, leader, observer }) {
   const nameOf = (id) => members.find((member) => member.id === id)?.name;
-  const { autopilot, autopilotIdle } = leader?.pulse ?? {};
+  const { autopilot, activity } = leader?.report ?? {};
+  const troubleOf = ({ report }) => report?.failure ?? report?.activity.pause ?? report?.space_refusal;
   const findings = [
     ...alarms.map(
       ({ kind, member }) => `Alarm ${kind}${nameOf(member) ? ` on ${nameOf(member)}` : ""}. ${ALARMS[kind] ?? ""}`,
     ),
-    ...members.filter(({ pulse }) => pulse?.trouble).map(({ name, pulse }) => `${name}: ${pulse.trouble}`),
+    ...members.filter(troubleOf).map((member) => `${member.name}: ${troubleOf(member)}`),
   ];
   return h(
     `section.verdict.${tone}`,
@@ -77,9 +78,9 @@ function verdict({ verdict: { tone, headline, details }, members, alarms, leader
       details ? h("p", details) : null,
       observer ? h("p", "Only the page of a member shows the health of the members.", otherPages()) : null,
       !observer && !leader && otherPages().length > 0 ? h("p", "See what the other members say:", otherPages()) : null,
-      tone !== "good" && autopilot && autopilotIdle === false ? h("p", `Autopilot: ${autopilot}`) : null,
+      tone !== "good" && autopilot && !activity.is_autopilot_idle ? h("p", `Autopilot: ${autopilot}`) : null,
       findings.map((text) => note("bad", text)),
-      members.flatMap(({ name, warnings }) => warnings.map((text) => note("warn", `${name}: ${text}`))),
+      members.flatMap(({ name, report }) => (report?.warnings ?? []).map((text) => note("warn", `${name}: ${text}`))),
     ),
   );
 }
@@ -131,7 +132,7 @@ function datacenter({ name, members, tone }) {
     ["Role", roleBadge],
     ["State", stateBadge],
     ["Lag", (member) => count(member.lag), "number"],
-    ...(observersOf(members) > 0 ? [["Observers", ({ pulse }) => count(pulse?.observers), "number"]] : []),
+    ...(observersOf(members) > 0 ? [["Observers", ({ report }) => count(report?.observers), "number"]] : []),
     ...(members[0].jobs != null ? [["Jobs", (member) => count(member.jobs), "number"]] : []),
   ];
   return h(
@@ -143,7 +144,7 @@ function datacenter({ name, members, tone }) {
 }
 
 function readLeases(members) {
-  const holders = members.filter(({ pulse }) => pulse?.readLease).map(({ name }) => name);
+  const holders = members.filter(({ report }) => report?.holds_read_lease).map(({ name }) => name);
   const { all, share } = readsOf(members);
   return [
     holders.length ? `Read lease: ${holders.join(", ")}.` : "No read lease.",

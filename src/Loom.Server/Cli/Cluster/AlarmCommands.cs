@@ -3,7 +3,7 @@ using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
-using ClusterStatusResponse = Loom.AspNetCore.Admin.Protos.ClusterStatusResponse;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Cluster;
 
@@ -23,7 +23,7 @@ internal static class AlarmCommands
 
     private static async Task<int> ListAsync(ParseResult parsed, CommandSession session)
     {
-        ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+        MemberReport status = await ReportCalls.FirstAsync(session);
         Write(session, status, status.Alarms.Select(alarm => (alarm.Kind, alarm.MemberId)));
         return ExitCode.Ok;
     }
@@ -42,7 +42,7 @@ internal static class AlarmCommands
         };
         return common.SetAction(command, async (parsed, session) =>
         {
-            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+            MemberReport status = await ReportCalls.FirstAsync(session);
             string? only = parsed.GetValue(kind);
             AlarmMember[] alarms =
             [
@@ -70,7 +70,7 @@ internal static class AlarmCommands
 
     private static void Write(
         CommandSession session,
-        ClusterStatusResponse status,
+        MemberReport status,
         IEnumerable<(string Kind, ulong Member)> alarms
     )
     {

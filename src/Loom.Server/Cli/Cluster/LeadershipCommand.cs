@@ -1,9 +1,9 @@
 using System.CommandLine;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Protos;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Cluster;
 
@@ -16,7 +16,7 @@ internal static class LeadershipCommand
         Command command = new("transfer-leadership", "Make another voter the leader") { named };
         return common.SetAction(command, async (parsed, session) =>
         {
-            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+            MemberReport status = await ReportCalls.FirstAsync(session);
             ClusterMember next = new KnownNames(status.Members).Find(parsed.GetValue(named)!);
             if (next.Id != status.LeaderId)
             {
@@ -38,7 +38,7 @@ internal static class LeadershipCommand
         );
     }
 
-    private static string[] EndpointsOfLeader(CommandSession session, ClusterStatusResponse status) =>
+    private static string[] EndpointsOfLeader(CommandSession session, MemberReport status) =>
         status.LeaderId == status.MemberId
             ? [session.Client.LastEndpoint!]
             : status.Members.FirstOrDefault(m => m.Id == status.LeaderId) switch

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
+using Loom.Store.Inspection;
 using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
 using RangeRequest = Loom.AspNetCore.Etcd.Protos.RangeRequest;
 
@@ -40,11 +41,11 @@ internal sealed class MemberChangeCommand
     public bool NeedsNewestMembers { get; init; }
 
     /// <param name="changes">What is asked for; the members that there are find names.</param>
-    /// <param name="advice">What to do next, with the members as they are then; null: nothing.</param>
+    /// <param name="advice">What to do next, with the members as they are then, and the cluster's token; null: nothing.</param>
     /// <param name="awaited">The member whose catching up is waited for afterwards; null: none.</param>
     public void SetAction(
         Func<ParseResult, KnownNames, MemberChange[]> changes,
-        Func<ParseResult, ChangeMembersResponse, string>? advice = null,
+        Func<ParseResult, IReadOnlyList<ClusterMember>, string, string>? advice = null,
         Func<ParseResult, string?>? awaited = null
     ) => common.SetAction(command, async (parsed, session) =>
         {
@@ -53,7 +54,7 @@ internal sealed class MemberChangeCommand
                 await session.Client.ReadBarrierAsync();
             }
 
-            ClusterStatusResponse before = await StatusCommand.FirstAsync(session);
+            MemberReport before = await ReportCalls.FirstAsync(session);
             ChangeMembersRequest request = new()
             {
                 AcceptRisk = parsed.GetValue(risk)!,
@@ -67,9 +68,10 @@ internal sealed class MemberChangeCommand
                 return ExitCode.Ok;
             }
 
-            ChangeMembersResponse after = await session.Client.WriteAsync(
+            ChangeMembersResponse response = await session.Client.WriteAsync(
                 (invoker, call) => new ClusterService(invoker).ChangeMembersAsync(request, call)
             );
+            MemberReport after = ReportJson.Read(response.Report) ?? throw Unreadable(request);
             MemberTable.Write(session.Data, after.Members);
             foreach (ClusterMember dead in before.Members.Where(old => HasLostAddress(old, request, after)))
             {
@@ -90,7 +92,7 @@ internal sealed class MemberChangeCommand
             }
             else if (advice is not null)
             {
-                session.Note(advice(parsed, after));
+                session.Note(advice(parsed, after.Members, response.ClusterToken));
             }
 
             if (!request.DryRun && awaited?.Invoke(parsed) is { } name)
@@ -103,7 +105,13 @@ internal sealed class MemberChangeCommand
             return ExitCode.Ok;
         });
 
-    private static bool HasLostAddress(ClusterMember old, ChangeMembersRequest request, ChangeMembersResponse after) =>
+    private static CommandException Unreadable(ChangeMembersRequest request) =>
+        CommandException.Failure(
+            $"{(request.DryRun ? "nothing was changed" : "the change was made")}, and this version of loom cannot read the response",
+            "use the version of loom that the node has"
+        );
+
+    private static bool HasLostAddress(ClusterMember old, ChangeMembersRequest request, MemberReport after) =>
         after.Members.All(member => member.Id != old.Id)
         && request.Changes.Any(change => change.PeerUrls.Intersect(old.PeerUrls).Any());
 
@@ -111,11 +119,7 @@ internal sealed class MemberChangeCommand
     private static string? Later(IReadOnlyList<ClusterMember> members, string goal)
     {
         ClusterMember[] joining = [.. members.Where(m => m.Role == "joining")];
-        ClusterMember[] then =
-        [
-            .. members.Except(joining),
-            .. joining.Select(m => new ClusterMember(m) { Role = "voter" }),
-        ];
+        ClusterMember[] then = [.. members.Except(joining), .. joining.Select(m => m with { Role = "voter" })];
         return joining.Length == 0
             ? null
             : $"once {string.Join(", ", joining.Select(MemberTable.NameOf))} {(joining.Length == 1 ? "has" : "have")} the data and {(joining.Length == 1 ? "votes" : "vote")}: {LossSentence.Of(then, [.. members.Where(m => m.Missing && m.Role == "voter")], goal)}";

@@ -3,6 +3,7 @@ using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
+using Loom.Store.Inspection;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Cluster;
@@ -37,7 +38,7 @@ internal static class MemberCommands
         Command list = new("list", "List the members: id, name, datacenter, role, URLs");
         return common.SetAction(list, async (_, session) =>
         {
-            ClusterStatusResponse status = await StatusCommand.FirstAsync(session);
+            MemberReport status = await ReportCalls.FirstAsync(session);
             MemberTable.Write(session.Data, status.Members);
             return ExitCode.Ok;
         });
@@ -92,7 +93,7 @@ internal static class MemberCommands
                 };
                 return [added];
             },
-            (parsed, after) => StartOf(parsed.GetValue(name)!, after.Members, after.ClusterToken),
+            (parsed, members, token) => StartOf(parsed.GetValue(name)!, members, token),
             parsed => parsed.GetValue(wait) ? parsed.GetValue(name) : null
         );
         return command;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
+using Loom.Store.Inspection;
 using Loom.Store.Options;
 
 namespace Loom.Server.Cli.Cluster;

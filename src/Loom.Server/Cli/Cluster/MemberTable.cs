@@ -1,6 +1,6 @@
 using System.Globalization;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Shell;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Cluster;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Platform;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Cluster;
 
@@ -74,14 +74,14 @@ internal sealed class MemberWait(CommandSession session, string name)
     /// <summary>The member, if it is ready.</summary>
     private async Task<ClusterMember?> LookAsync()
     {
-        ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
-        ClusterStatusResponse? leader = first.Members.FirstOrDefault(m => m.Id == first.LeaderId) is { } leading
-            ? await StatusCommand.OwnAsync(leading, first, session)
+        MemberReport first = await ReportCalls.FirstAsync(session);
+        MemberReport? leader = first.Members.FirstOrDefault(m => m.Id == first.LeaderId) is { } leading
+            ? await ReportCalls.OwnAsync(leading, first, session)
             : null;
 
         // An embedded leader has no client port. Then the first member's word must do.
-        ClusterStatusResponse view = leader ?? first;
-        if (view.LeaderId == 0 || view.NoQuorum)
+        MemberReport view = leader ?? first;
+        if (!view.HasLeader)
         {
             return Show("the cluster has no leader");
         }
@@ -95,7 +95,7 @@ internal sealed class MemberWait(CommandSession session, string name)
         }
 
         target ??= view.CommitIndex;
-        ClusterStatusResponse? own = await StatusCommand.OwnAsync(member, view, session);
+        MemberReport? own = await ReportCalls.OwnAsync(member, view, session);
         if (own is null && leader is null && member is { Role: "voter", Missing: false } && named.Length == 1)
         {
             // Neither has a client port. The leader tells the others which voters are behind.
@@ -105,17 +105,17 @@ internal sealed class MemberWait(CommandSession session, string name)
         return Evaluate(member, own, isReplacing: named.Length > 1);
     }
 
-    private ClusterMember? Evaluate(ClusterMember member, ClusterStatusResponse? own, bool isReplacing)
+    private ClusterMember? Evaluate(ClusterMember member, MemberReport? own, bool isReplacing)
     {
         if (own is { Failure.Length: > 0 })
         {
             throw new CommandException(ExitCode.Unhealthy, $"{name} has failed: {own.Failure}", "look at its log");
         }
 
-        if (own is { SnapshotEstimatedBytes: > 0 })
+        if (own is { Copy: { EstimatedBytes: > 0 } copy })
         {
-            double share = (double)own.SnapshotBytes / own.SnapshotEstimatedBytes;
-            return Show("it copies the data", share, OptionText.Size(own.SnapshotBytes));
+            double share = (double)copy.Bytes / copy.EstimatedBytes;
+            return Show("it copies the data", share, OptionText.Size(copy.Bytes));
         }
 
         // Of a member without a client port, the leader knows what is on its disk.

@@ -3,7 +3,6 @@ using Loom.AspNetCore.Doctor;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
-using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -113,8 +112,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
         return cluster;
     }
 
-    private static bool HasLeader(ClusterReport facts) =>
-        facts.Members.Any(one => one.Facts is { Status.HasLeader: true });
+    private static bool HasLeader(ClusterReport facts) => facts.Members.Any(one => one.Facts is { HasLeader: true });
 
     private static bool Adds(Visit visit, ClusterReport? known) =>
         known is null
@@ -127,9 +125,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
     {
         try
         {
-            ClusterStatusResponse greeting = await visit.Client.ReadAsync(
-                (invoker, call) => new ClusterService(invoker).StatusAsync(new(), call)
-            );
+            MemberReport greeting = await ReportCalls.ReadAsync(visit.Client);
             visit.MemberId = $"{greeting.MemberId:x}";
             visit.Facts = new EndpointReport(
                 visit.Facts.Address,
@@ -137,7 +133,7 @@ internal sealed class DoctorClient(CommandSession session, TimeSpan wait) : IAsy
                     ? EndpointState.Responds
                     : EndpointState.HasNoData,
                 greeting.ClusterId == 0 ? null : $"{greeting.ClusterId:x}",
-                greeting.Problem.Length > 0 ? greeting.Problem : null
+                greeting.Problem
             );
         }
         catch (CommandException failure)

@@ -34,7 +34,7 @@ internal sealed record DoctorReport(Observations Seen, IReadOnlyList<Finding> Fi
             string examined = Seen.Cluster is { } cluster
                 ? $"{cluster.Members.Count(member => member.Facts is not null)} of {Words.Count(cluster.Members.Count, "member")} examined"
                 : "no member examined";
-            int observers = Seen.Cluster?.Members.Sum(member => member.Facts?.Status.Observers) ?? 0;
+            int observers = Seen.Cluster?.Members.Sum(member => member.Facts?.Observers) ?? 0;
             string fed = observers > 0 ? $", {Words.Count(observers, "observer")} fed" : "";
             return $"{Result}: {examined}{fed}; {Count(Severity.Critical)} critical, {Words.Count(Count(Severity.Warning), "warning")}, {Words.Count(Count(Severity.Note), "note")}";
         }

@@ -1,7 +1,7 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Errors;
+using Loom.Store.Inspection;
 using Wire = Loom.AspNetCore.Etcd.Protos;
 
 namespace Loom.Server.Cli.Diagnosis;
@@ -12,7 +12,7 @@ internal static class HashComparison
     public static async Task<int> RunAsync(CommandSession session)
     {
         StatusSurvey survey = await StatusSurvey.TakeAsync(session);
-        ulong asked = (await StatusCommand.FirstAsync(session)).MemberId;
+        ulong asked = (await ReportCalls.FirstAsync(session)).MemberId;
 
         // The newest revision that all have applied.
         long revision = survey.Responses.Select(own => own.Revision).Where(own => own > 0).DefaultIfEmpty().Min();

@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 

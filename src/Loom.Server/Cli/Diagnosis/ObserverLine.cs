@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -6,7 +6,7 @@ namespace Loom.Server.Cli.Diagnosis;
 internal static class ObserverLine
 {
     /// <summary>Null: the members that responded feed none.</summary>
-    public static string? Of(IReadOnlyList<ClusterStatusResponse> responses)
+    public static string? Of(IReadOnlyList<MemberReport> responses)
     {
         string[] sources =
         [

@@ -68,21 +68,18 @@ internal static class OnlineReport
 
     private static void Add(ReportArchive archive, ExaminedMember member, CollectResponse? records)
     {
-        if (member.Facts is not { } facts)
+        if (member.Facts is not { Root: { } root } facts)
         {
             archive.Miss($"status, settings, metrics and events of {member.Name}", member.Problem ?? "no response");
             return;
         }
 
         string folder = archive.NewFolder("members", member.Name);
-        archive.Add(
-            $"{folder}/version.txt",
-            $"loom {facts.Version}\n{facts.Process.Runtime}\n{facts.Process.System}\n"
-        );
-        archive.Add($"{folder}/status.json", Indented(facts.Status));
+        archive.Add($"{folder}/version.txt", $"loom {facts.Version}\n{root.Process.Runtime}\n{root.Process.System}\n");
+        archive.Add($"{folder}/status.json", Indented(facts));
         archive.Add(
             $"{folder}/settings.txt",
-            Lines("LoomOptions.", facts.Settings) + Lines("--", member.Port?.Settings ?? [])
+            Lines("LoomOptions.", root.Settings) + Lines("--", root.Port?.Settings ?? [])
         );
         CollectedMetrics? metrics = records?.Metrics.FirstOrDefault(one => $"{one.MemberId:x}" == member.Id);
         if (metrics is { Problem: "" })
@@ -93,7 +90,7 @@ internal static class OnlineReport
         {
             archive.Miss(
                 $"metrics of {member.Name}",
-                member is { Port: null, ClientUrls.Count: 0 }
+                root.Port is null && member.ClientUrls.Count == 0
                     ? "it has no client port"
                     : metrics?.Problem ?? "no response"
             );
@@ -103,12 +100,12 @@ internal static class OnlineReport
     private static string Lines(string prefix, SortedDictionary<string, string> settings) =>
         string.Concat(settings.Select(setting => $"{prefix}{setting.Key}\t{setting.Value}\n"));
 
-    private static string Indented(StatusReport status)
+    private static string Indented(MemberReport status)
     {
         using MemoryStream bytes = new();
         using (Utf8JsonWriter json = new(bytes, new JsonWriterOptions { Indented = true }))
         {
-            JsonSerializer.Serialize(json, status, ReportJson.Default.StatusReport);
+            JsonSerializer.Serialize(json, status, ReportJson.Default.MemberReport);
         }
 
         return Encoding.UTF8.GetString(bytes.ToArray()) + "\n";

@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Platform;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -27,7 +27,10 @@ internal static class ReadLeaseLines
                 $"Read leases ({duration}) are held by {string.Join(", ", holders)}, and perhaps by members that did not respond.",
         };
 
-        string[] shares = [.. survey.Responses.Where(own => own.LocalReads + own.LeaderReads > 0).Select(Share)];
+        string[] shares =
+        [
+            .. survey.Responses.Where(own => own.LocalReadsLastMinute + own.LeaderReadsLastMinute > 0).Select(Share),
+        ];
         if (shares.Length > 0)
         {
             yield return $"Linearizable reads of the last minute that were local: {string.Join(", ", shares)}.";
@@ -39,9 +42,9 @@ internal static class ReadLeaseLines
         (row.Own ?? survey.Leader)?.Members.Any(seen => seen.Id == row.Member.Id && seen.HoldsReadLease) == true;
 
     /// <summary>Rounded down, so that 100 % means all.</summary>
-    private static string Share(ClusterStatusResponse own)
+    private static string Share(MemberReport own)
     {
-        long all = own.LocalReads + own.LeaderReads;
-        return $"{100 * own.LocalReads / all} % of {all} on {own.Name}";
+        long all = own.LocalReadsLastMinute + own.LeaderReadsLastMinute;
+        return $"{100 * own.LocalReadsLastMinute / all} % of {all} on {own.Name}";
     }
 }

@@ -28,7 +28,7 @@ internal static class ReportTable
 
     private static string[] Row(ExaminedMember member, ClusterView cluster)
     {
-        if (member.Facts is not { } facts)
+        if (member.Facts is not { Root: { } root } facts)
         {
             string state =
                 !cluster.Down.Contains(member) ? "no response"
@@ -41,14 +41,14 @@ internal static class ReportTable
         [
             member.Datacenter,
             member.Name,
-            facts.Status.Role,
-            facts.Disk is { } disk ? Words.Size(disk.FreeBytes) : Unknown,
-            facts.Flushes > 0 ? Words.Time(facts.FlushMilliseconds) : Unknown,
-            facts.Links.Max(link => link.RoundTripMilliseconds) is { } trip ? Words.Time(trip) : Unknown,
+            facts.Role,
+            root.Disk is { } disk ? Words.Size(disk.FreeBytes) : Unknown,
+            root.Flushes > 0 ? Words.Time(root.FlushMilliseconds) : Unknown,
+            root.Links.Max(link => link.RoundTripMilliseconds) is { } trip ? Words.Time(trip) : Unknown,
             LinkRules.ClockAhead(facts) is { } ahead ? (ahead <= -0.05 ? "-" : "+") + Words.Time(ahead) : Unknown,
-            Words.Size(facts.Process.ResidentBytes),
-            facts.Process is { OpenFiles: { } open, FileLimit: { } limit } ? $"{open}/{limit}" : Unknown,
-            Certificate(member, facts.Time),
+            Words.Size(root.Process.ResidentBytes),
+            root.Process is { OpenFiles: { } open, FileLimit: { } limit } ? $"{open}/{limit}" : Unknown,
+            Certificate(member, root.Time),
         ];
     }
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.Raft.Options;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -13,11 +13,7 @@ internal static class SpaceLines
     /// <param name="newest">The view of the member that knows most.</param>
     /// <param name="members">Each member's own view.</param>
     /// <param name="withSizes">For people.</param>
-    public static IEnumerable<string> Of(
-        ClusterStatusResponse newest,
-        IReadOnlyList<ClusterStatusResponse> members,
-        bool withSizes
-    )
+    public static IEnumerable<string> Of(MemberReport newest, IReadOnlyList<MemberReport> members, bool withSizes)
     {
         if (withSizes)
         {
@@ -32,8 +28,8 @@ internal static class SpaceLines
         }
 
         foreach (
-            ClusterStatusResponse own in members
-                .Where(m => m.SpaceRefusal.Length > 0)
+            MemberReport own in members
+                .Where(m => m.SpaceRefusal is not null)
                 .OrderBy(m => m.Name, StringComparer.Ordinal)
         )
         {
@@ -41,7 +37,7 @@ internal static class SpaceLines
         }
     }
 
-    private static string Sizes(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> members)
+    private static string Sizes(MemberReport newest, IReadOnlyList<MemberReport> members)
     {
         string quota = newest.QuotaBytes > 0 ? $" of {OptionText.Size(newest.QuotaBytes)}" : ", no quota";
         string[] disks =

@@ -1,22 +1,18 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text.Json.Nodes;
-using Loom.AspNetCore.Admin.Protos;
+using System.Text.Json;
 using Loom.AspNetCore.Health;
 using Loom.Client.Options;
-using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
-using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary><c>loom status</c>: the map of the cluster by datacenter, and what is wrong with it.</summary>
 internal static class StatusCommand
 {
-    private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
-
     public static Command Create(CommandLineOptions common)
     {
         Command command = new(
@@ -28,72 +24,16 @@ internal static class StatusCommand
             StatusSurvey survey = await StatusSurvey.TakeAsync(session);
             ClusterSummary summary = survey.Summarize();
             Write(session, survey, summary);
-            return survey.Responses.Any(own => own.Failure.Length > 0) ? ExitCode.Unhealthy
+            return survey.Responses.Any(own => own.Failure is not null) ? ExitCode.Unhealthy
                 : summary.Condition == ClusterCondition.NoQuorum ? ExitCode.NoQuorum
                 : summary.Condition == ClusterCondition.Degraded ? ExitCode.Warning
                 : ExitCode.Ok;
         });
     }
 
-    internal static async Task<ClusterStatusResponse> FirstAsync(CommandSession session)
-    {
-        try
-        {
-            return await session.Client.ReadAsync(
-                (invoker, call) => new ClusterService(invoker).StatusAsync(new ClusterStatusRequest(), call)
-            );
-        }
-        catch (CommandException exception) when (exception.IsUnimplemented)
-        {
-            throw CommandException.Failure(
-                "this server speaks etcd's API but is no Loom node",
-                "use: etcdctl endpoint status"
-            );
-        }
-    }
-
-    /// <summary>The member's own response; null: there is none.</summary>
-    internal static async Task<ClusterStatusResponse?> OwnAsync(
-        ClusterMember member,
-        ClusterStatusResponse first,
-        CommandSession session
-    ) => member.Id == first.MemberId ? first : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session);
-
-    /// <summary>Tries the addresses of one member in turn. Null: that member responds at none.</summary>
-    internal static async Task<ClusterStatusResponse?> AskAsync(
-        ulong member,
-        ulong cluster,
-        IEnumerable<string> urls,
-        CommandSession session
-    )
-    {
-        foreach (string url in urls.Where(session.Client.MayFollow))
-        {
-            try
-            {
-                await using CommandClient client = session.Client.At([url], MemberTimeout);
-                ClusterStatusResponse own = await client.ReadAsync(
-                    (invoker, call) => new ClusterService(invoker).StatusAsync(new(), call)
-                );
-
-                // Behind a wrong or shared address another member may respond: its figures are not this one's.
-                if (own.MemberId == member && own.ClusterId == cluster)
-                {
-                    return own;
-                }
-            }
-            catch (CommandException)
-            {
-                // The next address, or none.
-            }
-        }
-
-        return null;
-    }
-
     private static void Write(CommandSession session, StatusSurvey survey, ClusterSummary summary)
     {
-        (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
+        (MemberReport newest, StatusRow[] rows, _) = survey;
         ulong leader = newest.LeaderId;
         long committed = rows.Max(r => r.Own?.CommitIndex ?? 0);
         if (session.Data.IsJson)
@@ -193,7 +133,7 @@ internal static class StatusCommand
     /// <summary>A member that is away is away for all others: one line then, not one for each of them.</summary>
     private static IEnumerable<string> Unconnected(StatusRow[] rows) =>
         rows.SelectMany(row =>
-                row.Own?.Members.Where(m => m.Trouble.Length > 0).Select(m => (By: row.Member.Name, To: m)) ?? []
+                row.Own?.Members.Where(m => m.Trouble is not null).Select(m => (By: row.Member.Name, To: m)) ?? []
             )
             .GroupBy(pair => (pair.To.Id, pair.To.Trouble))
             .Select(same =>
@@ -206,13 +146,9 @@ internal static class StatusCommand
                 return $"{same.First().By} has no connection with {MemberTable.NameOf(same.First().To)}: {same.Key.Trouble}{also}";
             });
 
-    private static StatusOutput Json(
-        StatusSurvey survey,
-        ClusterSummary summary,
-        IEnumerable<MemberStatusOutput> members
-    )
+    private static StatusOutput Json(StatusSurvey survey, ClusterSummary summary, IEnumerable<StatusRowOutput> members)
     {
-        (ClusterStatusResponse newest, StatusRow[] rows, _) = survey;
+        (MemberReport newest, StatusRow[] rows, _) = survey;
         string? NameOf(ulong id) => rows.FirstOrDefault(r => r.Member.Id == id)?.Member.Name;
         return new(
             $"{newest.ClusterId:x}",
@@ -232,15 +168,14 @@ internal static class StatusCommand
             survey.Responses.Sum(own => own.Observers),
             newest.Alarms.Select(alarm => new AlarmOutput(alarm.Kind, $"{alarm.MemberId:x}", NameOf(alarm.MemberId))),
             members,
-            DataWriter.NullIfEmpty(survey.Leader?.Autopilot ?? "")
+            survey.Leader?.Autopilot
         );
     }
 
-    private static MemberStatusOutput Json(StatusRow row, StatusSurvey survey, CommandSession session, long committed)
+    private static StatusRowOutput Json(StatusRow row, StatusSurvey survey, CommandSession session, long committed)
     {
-        ClusterStatusResponse? own = row.Own;
+        MemberReport? own = row.Own;
         ClusterMember? seen = survey.Leader?.Members.FirstOrDefault(m => m.Id == row.Member.Id);
-        IEnumerable<ClusterMember>? unreached = own?.Members.Where(m => m.Trouble.Length > 0);
         return new(
             $"{row.Member.Id:x}",
             row.Member.Name,
@@ -249,27 +184,12 @@ internal static class StatusCommand
             Reachable: own is not null,
             survey.IsHeard(row),
             State: Role(row, survey, session),
-            own?.Term,
-            own?.LastIndex,
-            own?.CommitIndex,
-            own?.AppliedIndex,
             own is null ? null : Lag(row, committed),
-            own?.Revision,
-            own?.Epoch,
-            own is null ? null : Convert.ToHexStringLower(own.ApplyHash.Span),
-            own?.Failure,
-            own?.DiskFreeBytes,
-            own?.SpaceRefusal,
-            own?.Version,
-            own?.Warnings,
             ReadLeaseLines.Holds(row, survey),
-            own?.LocalReads,
-            own?.LeaderReads,
-            own?.Observers,
-            seen is { RttMilliseconds: > 0 } ? Math.Round(seen.RttMilliseconds, 3) : null,
+            seen?.RttMilliseconds,
             UpgradeLine.VersionOf(row.Member, survey.Responses) is > 0 and int version ? version : null,
-            unreached is null ? null : new NamedValues(unreached.Select(m => (m.Name, JsonValue.Create(m.Trouble)))),
-            row.Member.ClientUrls
+            row.Member.ClientUrls,
+            own is null ? null : JsonSerializer.SerializeToElement(own, ReportJson.Default.MemberReport)
         );
     }
 
@@ -292,7 +212,7 @@ internal static class StatusCommand
 
     private static string Number(long? number) => number?.ToString(CultureInfo.InvariantCulture) ?? "-";
 
-    private static string Rtt(StatusRow row, ClusterStatusResponse? leaderView) =>
+    private static string Rtt(StatusRow row, MemberReport? leaderView) =>
         leaderView?.Members.FirstOrDefault(m => m.Id == row.Member.Id) is { RttMilliseconds: > 0 } seen
             ? string.Create(CultureInfo.InvariantCulture, $"{seen.RttMilliseconds:0.0} ms")
             : "-";

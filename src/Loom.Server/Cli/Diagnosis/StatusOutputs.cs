@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using Loom.Server.Cli.Shell;
 
@@ -20,7 +21,7 @@ internal sealed record StatusOutput(
     long ReadLeaseMilliseconds,
     int Observers,
     IEnumerable<AlarmOutput> Alarms,
-    IEnumerable<MemberStatusOutput> Members,
+    IEnumerable<StatusRowOutput> Members,
     string? Autopilot
 ) : IJsonOutput;
 
@@ -30,8 +31,8 @@ internal sealed record AlarmOutput(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Member
 ) : IJsonOutput;
 
-/// <summary>A member that was not reached lacks what only the member itself knows.</summary>
-internal sealed record MemberStatusOutput(
+/// <summary>What follows for a member from all reports, and its own report if it was reached.</summary>
+internal sealed record StatusRowOutput(
     string Id,
     string Name,
     string Datacenter,
@@ -39,25 +40,10 @@ internal sealed record MemberStatusOutput(
     bool Reachable,
     bool HeardByPeers,
     string State,
-    long? Term,
-    long? LastIndex,
-    long? CommitIndex,
-    long? AppliedIndex,
     long? Lag,
-    long? Revision,
-    long? Epoch,
-    string? ApplyHash,
-    string? Failure,
-    long? DiskFreeBytes,
-    string? SpaceRefusal,
-    string? Version,
-    IEnumerable<string>? Warnings,
     bool HoldsReadLease,
-    long? LocalReadsLastMinute,
-    long? LeaderReadsLastMinute,
-    int? Observers,
     double? RttMilliseconds,
     int? ProtocolVersion,
-    NamedValues? NoConnectionWith,
-    IEnumerable<string> ClientUrls
+    IEnumerable<string> ClientUrls,
+    JsonElement? Report
 );

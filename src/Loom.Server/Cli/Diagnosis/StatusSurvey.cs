@@ -1,4 +1,3 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Health;
 using Loom.Raft;
 using Loom.Store.Inspection;
@@ -6,24 +5,24 @@ using Loom.Store.Inspection;
 namespace Loom.Server.Cli.Diagnosis;
 
 /// <summary>A member, and its own response; null: it gave none.</summary>
-internal sealed record StatusRow(ClusterMember Member, ClusterStatusResponse? Own);
+internal sealed record StatusRow(ClusterMember Member, MemberReport? Own);
 
 /// <summary>What the members told <c>loom status</c>. One member says who the members are; then each is asked itself.</summary>
 /// <param name="Newest">The response of the member that knows most. The status is its view.</param>
 /// <param name="Rows">By datacenter, voters first.</param>
 /// <param name="DueIndex">What was committed when the survey began. A member that is current has applied it.</param>
-internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Rows, long DueIndex)
+internal sealed record StatusSurvey(MemberReport Newest, StatusRow[] Rows, long DueIndex)
 {
     // A write needs a moment to reach every member. One that still lacks it after these pauses is behind.
     private const int MostPauses = 4;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
-    public ClusterStatusResponse[] Responses => [.. Rows.Select(row => row.Own).OfType<ClusterStatusResponse>()];
+    public MemberReport[] Responses => [.. Rows.Select(row => row.Own).OfType<MemberReport>()];
 
-    public bool HasQuorum => Responses.Any(own => own is { NoQuorum: false, LeaderId: not 0 });
+    public bool HasQuorum => Responses.Any(own => own.HasLeader);
 
     /// <summary>The leader's own response; null: it gave none.</summary>
-    public ClusterStatusResponse? Leader => Rows.FirstOrDefault(row => row.Member.Id == Newest.LeaderId)?.Own;
+    public MemberReport? Leader => Rows.FirstOrDefault(row => row.Member.Id == Newest.LeaderId)?.Own;
 
     /// <summary>
     /// The voters that cannot be counted on: by the newest leader's word, or because neither this command nor any
@@ -52,10 +51,10 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
 
     public static async Task<StatusSurvey> TakeAsync(CommandSession session)
     {
-        ClusterStatusResponse first = await StatusCommand.FirstAsync(session);
+        MemberReport first = await ReportCalls.FirstAsync(session);
         StatusRow[] rows = await CallAllAsync(first, [new(new() { Id = first.MemberId }, first)], session);
-        ClusterStatusResponse newest = NewestOf(rows, first.IsObserver ? AnyMember(rows, first) : first);
-        if (newest != first)
+        MemberReport newest = NewestOf(rows, first.IsObserver ? AnyMember(rows, first) : first);
+        if (!ReferenceEquals(newest, first))
         {
             // The first one may be cut off: then it does not know who votes now, and who is missing.
             rows = await CallAllAsync(newest, rows, session);
@@ -91,29 +90,25 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
     /// <summary>It responded, or another member gets its pings. A member that is embedded may have no client port.</summary>
     public bool IsHeard(StatusRow row) => row.Own is not null || Responses.Any(own => Hears(own, row.Member));
 
-    private static bool Hears(ClusterStatusResponse own, ClusterMember member) =>
-        own.Members.Any(m => m.Id == member.Id && m is { Connected: true, Suspicion: < DoctorRpc.Suspected });
+    private static bool Hears(MemberReport own, ClusterMember member) =>
+        own.Members.Any(m => m.Id == member.Id && m.IsHeard);
 
     /// <summary>A row for each member that one of them tells of. Where one was asked already, it is not asked again.</summary>
-    private static Task<StatusRow[]> CallAllAsync(
-        ClusterStatusResponse told,
-        StatusRow[] asked,
-        CommandSession session
-    ) =>
+    private static Task<StatusRow[]> CallAllAsync(MemberReport told, StatusRow[] asked, CommandSession session) =>
         Task.WhenAll(
             told.Members.OrderBy(member => member.Datacenter, StringComparer.Ordinal)
                 .ThenBy(member => LossSentence.IsVoter(member) ? 0 : 1)
                 .ThenBy(member => member.Name, StringComparer.Ordinal)
                 .Select(async member =>
                     asked.FirstOrDefault(row => row.Member.Id == member.Id) is { } known
-                    && (known.Own is not null || known.Member.ClientUrls.Equals(member.ClientUrls))
+                    && (known.Own is not null || known.Member.ClientUrls.SequenceEqual(member.ClientUrls))
                         ? new StatusRow(member, known.Own)
-                        : new StatusRow(member, await StatusCommand.OwnAsync(member, told, session))
+                        : new StatusRow(member, await ReportCalls.OwnAsync(member, told, session))
                 )
         );
 
     /// <summary>An observer says who the members are. Only a member knows how they are.</summary>
-    private static ClusterStatusResponse AnyMember(StatusRow[] rows, ClusterStatusResponse observer) =>
+    private static MemberReport AnyMember(StatusRow[] rows, MemberReport observer) =>
         rows.Select(row => row.Own).FirstOrDefault(own => own is not null)
         ?? throw CommandException.OnlyObserver(
             observer.Members.FirstOrDefault(member => member.Id == observer.SourceId) is { } source
@@ -123,7 +118,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
         );
 
     /// <summary>The newest term's leader: members that were cut off may still name an older one.</summary>
-    private static ClusterStatusResponse NewestOf(StatusRow[] rows, ClusterStatusResponse first) =>
+    private static MemberReport NewestOf(StatusRow[] rows, MemberReport first) =>
         rows.Where(r => r.Own is { LeaderId: not 0 })
             .Select(r => r.Own!)
             .OrderByDescending(o => o.Term)
@@ -139,7 +134,7 @@ internal sealed record StatusSurvey(ClusterStatusResponse Newest, StatusRow[] Ro
             Rows = await Task.WhenAll(
                 Rows.Select(async row =>
                     row.Own is not null
-                    && await StatusCommand.AskAsync(
+                    && await ReportCalls.AskAsync(
                         row.Member.Id,
                         Newest.ClusterId,
                         row.Member.Id == first ? [session.Client.LastEndpoint!] : row.Member.ClientUrls,

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Store.Inspection;
 
 namespace Loom.Server.Cli.Diagnosis;
 
@@ -8,7 +8,7 @@ internal static class UpgradeLine
     /// <summary>An upgrade that is not finished: who is left, and what the cluster speaks until then. Null: there is none.</summary>
     /// <param name="newest">The view of the newest leader, or of a member that follows it.</param>
     /// <param name="responses">What each member says that responds.</param>
-    public static string? Of(ClusterStatusResponse newest, IReadOnlyList<ClusterStatusResponse> responses)
+    public static string? Of(MemberReport newest, IReadOnlyList<MemberReport> responses)
     {
         int[] versions = [.. newest.Members.Select(member => VersionOf(member, responses))];
         string[] old =
@@ -26,7 +26,7 @@ internal static class UpgradeLine
     /// <summary>
     /// The newest version that a member speaks with one of those that respond, itself included. 0: none of them knows.
     /// </summary>
-    public static int VersionOf(ClusterMember member, IEnumerable<ClusterStatusResponse> responses) =>
+    public static int VersionOf(ClusterMember member, IEnumerable<MemberReport> responses) =>
         responses
             .SelectMany(response => response.Members)
             .Where(seen => seen.Id == member.Id)

@@ -1,6 +1,6 @@
 using System.Reflection;
 
-namespace Loom.AspNetCore.Health;
+namespace Loom.Store.Inspection;
 
 /// <summary>Loom's own version, from the assembly.</summary>
 internal static class NodeVersion

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using System.Text;
-using System.Text.Json;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Metrics;
+using Loom.Raft;
 using Loom.Raft.Diagnostics;
 using Loom.Store;
 using Loom.Store.Diagnostics;
@@ -10,22 +10,25 @@ using Loom.Store.Inspection;
 
 namespace Loom.AspNetCore.Admin;
 
-/// <summary>Handles the requests about the client port, and watches its certificates. The store handles all others itself.</summary>
-internal sealed class PortRpcHandlers(
+/// <summary>Adds the client port to the reports of its member, serves its metrics to other members, and watches its certificates.</summary>
+internal sealed class ClientPort(
     ILoomReplica store,
     ApiSettings settings,
+    NodeAddresses addresses,
     NodeMetrics metrics,
     ILoggerFactory loggers
-) : IDisposable
+) : IClientPort, IDisposable
 {
-    /// <summary>Response: <see cref="Warnings"/> in UTF-8, one a line.</summary>
-    public const string WarningsTopic = "loom.port.warnings";
-
     private readonly List<IDisposable> responses = [];
     private volatile CertificateMonitor? monitor;
+    private Func<PortReport>? examine;
+    private MemberInspector? inspector;
 
-    /// <summary>What an operator should mend about this port.</summary>
     public IReadOnlyList<string> Warnings => monitor?.Warnings ?? [];
+
+    public IReadOnlyList<string> UrlsOf(Member member, RaftNodeStatus raft) => addresses.Of(member, raft);
+
+    public PortReport? Examine() => examine?.Invoke();
 
     /// <summary>To be called once, when the store is open.</summary>
     /// <param name="facts">For the doctor.</param>
@@ -49,13 +52,13 @@ internal sealed class PortRpcHandlers(
 
         try
         {
-            Handle(WarningsTopic, () => Encoding.UTF8.GetBytes(string.Join('\n', Warnings)));
-            Handle(DoctorRpc.Port, () => JsonSerializer.SerializeToUtf8Bytes(facts(), ReportJson.Default.PortReport));
             responses.Add(
                 store.Cluster.Rpc.Handle(DoctorRpc.Metrics, async (_, _) =>
                     Encoding.UTF8.GetBytes(await metrics.TextAsync())
                 )
             );
+            (examine, inspector) = (facts, store.Inspector());
+            inspector?.Port = this;
         }
         catch (InvalidOperationException)
         {
@@ -63,8 +66,9 @@ internal sealed class PortRpcHandlers(
         }
     }
 
-    public void Dispose() => responses.ForEach(response => response.Dispose());
-
-    private void Handle(string topic, Func<byte[]> response) =>
-        responses.Add(store.Cluster.Rpc.Handle(topic, (_, _) => ValueTask.FromResult(response())));
+    public void Dispose()
+    {
+        inspector?.Port = null;
+        responses.ForEach(response => response.Dispose());
+    }
 }

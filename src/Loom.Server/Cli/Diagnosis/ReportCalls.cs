@@ -1,0 +1,78 @@
+using Loom.AspNetCore.Admin.Protos;
+using Loom.Server.Cli.Client;
+using Loom.Store.Inspection;
+using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
+
+namespace Loom.Server.Cli.Diagnosis;
+
+/// <summary>Gets the reports of members from their client ports. It needs no quorum, and no root.</summary>
+internal static class ReportCalls
+{
+    private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(1.5);
+
+    /// <exception cref="CommandException">The call failed, or the response has another form.</exception>
+    public static async Task<MemberReport> ReadAsync(CommandClient client)
+    {
+        ClusterStatusResponse response = await client.ReadAsync(
+            (invoker, call) => new ClusterService(invoker).StatusAsync(new ClusterStatusRequest(), call)
+        );
+        return ReportJson.Read(response.Report)
+            ?? throw CommandException.Failure(
+                $"{client.LastEndpoint} sent a report that this version of loom cannot read",
+                "use the version of loom that the node has"
+            );
+    }
+
+    /// <summary>Of the first endpoint that responds.</summary>
+    public static async Task<MemberReport> FirstAsync(CommandSession session)
+    {
+        try
+        {
+            return await ReadAsync(session.Client);
+        }
+        catch (CommandException exception) when (exception.IsUnimplemented)
+        {
+            throw CommandException.Failure(
+                "this server speaks etcd's API but is no Loom node",
+                "use: etcdctl endpoint status"
+            );
+        }
+    }
+
+    /// <summary>The member's own report; null: it sent none.</summary>
+    public static async Task<MemberReport?> OwnAsync(
+        ClusterMember member,
+        MemberReport first,
+        CommandSession session
+    ) => member.Id == first.MemberId ? first : await AskAsync(member.Id, first.ClusterId, member.ClientUrls, session);
+
+    /// <summary>Tries the addresses of one member in turn. Null: that member responds at none.</summary>
+    public static async Task<MemberReport?> AskAsync(
+        ulong member,
+        ulong cluster,
+        IEnumerable<string> urls,
+        CommandSession session
+    )
+    {
+        foreach (string url in urls.Where(session.Client.MayFollow))
+        {
+            try
+            {
+                await using CommandClient client = session.Client.At([url], MemberTimeout);
+                MemberReport own = await ReadAsync(client);
+
+                // Behind a wrong or shared address another member may respond: its figures are not this one's.
+                if (own.MemberId == member && own.ClusterId == cluster)
+                {
+                    return own;
+                }
+            }
+            catch (CommandException)
+            {
+                // The next address, or none.
+            }
+        }
+
+        return null;
+    }
+}

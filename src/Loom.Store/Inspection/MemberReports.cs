@@ -1,0 +1,88 @@
+using System.Globalization;
+using Loom.Raft;
+using Loom.Store.Diagnostics;
+
+namespace Loom.Store.Inspection;
+
+/// <summary>Makes the part of a report that each caller of the status may see. <see cref="MemberInspector"/> adds the rest.</summary>
+internal static class MemberReports
+{
+    /// <param name="status">The replica's.</param>
+    /// <param name="load">Of the last minute.</param>
+    /// <param name="port">Null: the member has no client port.</param>
+    public static MemberReport Of(LoomStatus status, LoadReport load, IClientPort? port)
+    {
+        (RaftNodeStatus raft, Configuration cluster) = (status.Raft, status.Configuration);
+        return new MemberReport
+        {
+            ClusterId = raft.ClusterId,
+            MemberId = raft.MemberId.Value,
+            Name = cluster.Find(raft.MemberId)?.Name ?? "",
+            Version = NodeVersion.Text,
+            Role = NodeRoleText.Of(raft.Role),
+            Term = raft.Term,
+            LeaderId = raft.Leader.Value,
+            NoQuorum = raft.NoQuorum,
+            LastIndex = raft.LastIndex,
+            CommitIndex = raft.CommitIndex,
+            AppliedIndex = raft.AppliedIndex,
+            ApplyHash = raft.ApplyHash.ToString("x32", CultureInfo.InvariantCulture),
+            Revision = status.Revision.Number,
+            CompactRevision = status.CompactRevision.Number,
+            Epoch = status.Epoch,
+            FeatureLevel = cluster.FeatureLevel,
+            Keys = status.Keys,
+            LogBytes = raft.LogBytes,
+            SizeBytes = status.SizeBytes,
+            SizeInUseBytes = status.SizeInUseBytes,
+            QuotaBytes = status.QuotaBytes,
+            DiskFreeBytes = status.DiskFreeBytes,
+            ReadLeaseMilliseconds = (long)cluster.ReadLeaseDuration.TotalMilliseconds,
+            HoldsReadLease = raft.HoldsReadLease,
+            LocalReadsLastMinute = load.LocalReads,
+            LeaderReadsLastMinute = load.LeaderReads,
+            Observers = raft.Observers,
+            IsObserver = raft.IsObserver,
+            SourceId = raft.Source.Value,
+            Copy = raft.Snapshot is { } copy ? new CopyReport(copy.Bytes, copy.EstimatedBytes) : null,
+            Failure = raft.Failure,
+            Problem = raft.Problem,
+            SpaceRefusal = status.SpaceRefusal,
+            Warnings = [.. status.Warnings, .. port?.Warnings ?? []],
+            Alarms = [.. status.Alarms.Select(Describe)],
+            Placement = status.Placement,
+            PlacementGoal = cluster.Goal == PlacementGoal.TwoDatacenters ? "two-datacenters" : "majority",
+            Autopilot = raft.Autopilot,
+            Members = [.. cluster.Members.Select(member => Describe(member, raft, port))],
+        };
+    }
+
+    private static ClusterAlarm Describe(Alarm alarm) =>
+        new(alarm.Kind.ToString().ToUpperInvariant(), alarm.Member.Value, alarm.IsAutomatic);
+
+    private static ClusterMember Describe(Member member, RaftNodeStatus raft, IClientPort? port)
+    {
+        bool self = member.Id == raft.MemberId;
+        PeerStatus? peer = raft.Peers.FirstOrDefault(one => one.Id == member.Id);
+        return new ClusterMember
+        {
+            Id = member.Id.Value,
+            Name = member.Name,
+            Datacenter = member.Datacenter,
+            Role = member.Role.ToString().ToLowerInvariant(),
+            PeerUrls = member.PeerUrls,
+            ClientUrls = port?.UrlsOf(member, raft) ?? member.ClientUrls,
+            Connected = self || peer is { Connected: true },
+            IsHeard = self || DoctorRpc.Hears(raft, member.Id),
+            Trouble = peer is { Problem.Length: > 0 } ? peer.Problem : null,
+            MatchIndex = peer?.Match ?? 0,
+            RttMilliseconds =
+                peer is { Connected: true } && double.IsFinite(peer.RttMilliseconds)
+                    ? Math.Round(peer.RttMilliseconds, 3)
+                    : null,
+            Missing = raft.MissingVoters.Contains(member.Id),
+            ProtocolVersion = self ? raft.ProtocolVersion : peer?.ProtocolVersion ?? 0,
+            HoldsReadLease = self ? raft.HoldsReadLease : raft.ReadLeaseHolders.Contains(member.Id),
+        };
+    }
+}

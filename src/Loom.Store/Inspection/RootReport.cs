@@ -1,0 +1,79 @@
+using Loom.Store.Diagnostics;
+
+namespace Loom.Store.Inspection;
+
+/// <summary>The part of a <see cref="MemberReport"/> that only root may see: paths, settings, certificates and probes.</summary>
+internal sealed record RootReport
+{
+    /// <summary>By this member's own clock.</summary>
+    public DateTimeOffset Time { get; set; }
+
+    public long CheckpointIndex { get; set; }
+
+    /// <summary>Of keys, with their history.</summary>
+    public long Versions { get; set; }
+
+    /// <summary>Null: this member has no data yet, and cannot tell.</summary>
+    public bool? UsersEnabled { get; set; }
+
+    /// <summary>The entry at which its data was found to differ from that of others; 0: none.</summary>
+    public long DiffersAt { get; set; }
+
+    /// <summary>Null: the file system did not respond; <see cref="DiskProblem"/> says why.</summary>
+    public DiskReport? Disk { get; set; }
+
+    public string? DiskProblem { get; set; }
+
+    /// <summary>The first damage that a read or the scrub has found in the record files. Null: none.</summary>
+    public string? RecordDamage { get; set; }
+
+    /// <summary>How many recent flushes of the log <see cref="FlushMilliseconds"/> is the median of.</summary>
+    public int Flushes { get; set; }
+
+    public double FlushMilliseconds { get; set; }
+
+    public ProcessReport Process { get; set; } = new();
+
+    /// <summary>Of the last minute.</summary>
+    public LoadReport Load { get; set; }
+
+    /// <summary>One for each other member.</summary>
+    public IReadOnlyList<LinkReport> Links { get; set; } = [];
+
+    /// <summary>Of the peer port.</summary>
+    public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
+
+    /// <summary>Addresses of the peer port that other machines reach without a certificate.</summary>
+    public IReadOnlyList<string> OpenPeerUrls { get; set; } = [];
+
+    /// <summary>An import from etcd has begun, and has not finished.</summary>
+    public bool IsImporting { get; set; }
+
+    /// <summary>Why the scheduled backups fail. Null: they work, or there are none.</summary>
+    public string? BackupProblem { get; set; }
+
+    /// <summary>When the newest scheduled backup began. Null: there is none.</summary>
+    public DateTimeOffset? LastBackup { get; set; }
+
+    public double ElectionTimeoutMilliseconds { get; set; }
+
+    public IReadOnlyList<string> PreferredDatacenters { get; set; } = [];
+
+    /// <summary>By the names of <c>LoomOptions</c>.</summary>
+    public SortedDictionary<string, string> Settings { get; set; } = [];
+
+    /// <summary>Null: it has no client port.</summary>
+    public PortReport? Port { get; set; }
+}
+
+/// <summary>What a member knows of its client port.</summary>
+internal sealed record PortReport
+{
+    /// <summary>Addresses that other machines reach without a certificate.</summary>
+    public IReadOnlyList<string> OpenUrls { get; set; } = [];
+
+    public IReadOnlyList<CertificateReport> Certificates { get; set; } = [];
+
+    /// <summary>By the names of the flags.</summary>
+    public SortedDictionary<string, string> Settings { get; set; } = [];
+}
