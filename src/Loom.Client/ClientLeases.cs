@@ -3,7 +3,7 @@ using Loom.Client.Calls;
 using Loom.Client.Protos;
 using Loom.Store;
 using Loom.Store.Model;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client;
 

@@ -7,7 +7,7 @@ using Loom.Client.Protos;
 using Loom.Client.Translation;
 using Loom.Store.Model;
 using Loom.Store.Transactions;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Store;
 

@@ -59,7 +59,7 @@ internal sealed class ConnectionTests
         TestServer server = SharedCluster.Follower;
         await using LoomClient client = server.Connect();
         Revision first = await client.PutAsync(key, Bytes("1"));
-        AspNetCore.Etcd.Protos.WatchCreateRequest request = new()
+        Loom.Client.Protos.Etcd.WatchCreateRequest request = new()
         {
             Key = Google.Protobuf.ByteString.CopyFrom(key),
             StartRevision = first.Number,

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.Store;
 using Loom.TestSupport;

@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Raft.Model;
 using Loom.Scenarios.Processes;
 using Loom.Scenarios.Workload;

@@ -1,5 +1,5 @@
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestSupport;
 
 namespace Loom.TestNodes;

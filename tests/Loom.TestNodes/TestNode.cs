@@ -1,5 +1,5 @@
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Store;

@@ -2,8 +2,8 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Wire;
+using Loom.Client.Protos.Etcd;
 using Loom.TestSupport;
 
 namespace Loom.Bench.Cluster;

@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Wire;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.Bench.Cluster;
 

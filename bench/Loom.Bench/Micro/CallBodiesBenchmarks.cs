@@ -4,7 +4,7 @@ using Google.Protobuf;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 

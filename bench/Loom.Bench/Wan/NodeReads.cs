@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.Bench.Wan;
 

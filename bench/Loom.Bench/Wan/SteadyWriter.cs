@@ -3,8 +3,8 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.Bench.Wan;
 

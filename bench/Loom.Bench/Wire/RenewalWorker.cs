@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.Bench.Wire;
 

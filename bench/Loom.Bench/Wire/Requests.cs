@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Buffers.Text;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.Bench.Wire;
 

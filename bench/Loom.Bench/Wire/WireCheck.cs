@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.Bench.Cluster;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.Bench.Wire;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Admin;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Inspection;

@@ -1,6 +1,6 @@
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Raft.Model;
 using Loom.Store;
 

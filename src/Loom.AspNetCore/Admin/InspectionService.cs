@@ -1,8 +1,8 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Inspection;

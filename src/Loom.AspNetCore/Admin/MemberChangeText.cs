@@ -1,6 +1,6 @@
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Options;

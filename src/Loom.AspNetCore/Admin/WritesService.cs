@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Etcd;
+using Loom.Client.Protos.Admin;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Admin;

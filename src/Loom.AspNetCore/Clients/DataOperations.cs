@@ -5,7 +5,7 @@ using Loom.Client.Protos;
 using Loom.Store;
 using Loom.Store.Model;
 using Loom.Store.Replica;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 

@@ -4,7 +4,7 @@ using Loom.AspNetCore.Health;
 using Loom.Client.Protos;
 using Loom.Raft;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 

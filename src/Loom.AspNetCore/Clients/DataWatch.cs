@@ -2,7 +2,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Clients;
 

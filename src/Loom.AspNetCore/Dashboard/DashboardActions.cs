@@ -2,8 +2,8 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json.Nodes;
 using Loom.AspNetCore.Admin;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Errors;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store;
 

@@ -3,7 +3,7 @@ using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
 using Loom.Store;
 using Loom.Store.Options;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -5,7 +5,7 @@ using Loom.Client.Translation;
 using Loom.Raft;
 using Loom.Store;
 using Microsoft.Extensions.Primitives;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -3,7 +3,7 @@ using System.Threading.Channels;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 

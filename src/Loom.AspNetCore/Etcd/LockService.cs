@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos.Locks;
+using Wire = Loom.Client.Protos.Etcd.Locks;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -3,7 +3,7 @@ using Loom.AspNetCore.Etcd.Translation;
 using Loom.Store;
 using Loom.Store.Model;
 using Loom.Store.Mvcc;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd;
 

@@ -1,10 +1,10 @@
 using Grpc.Core;
-using Loom.AspNetCore.Health.Protos;
+using Loom.Client.Protos;
 
 namespace Loom.AspNetCore.Health;
 
 /// <summary>gRPC's health service. Like etcd's it knows one service, the empty name: the whole server.</summary>
-internal sealed class GrpcHealthService(HealthProbe probe) : Protos.Health.HealthBase
+internal sealed class GrpcHealthService(HealthProbe probe) : Loom.Client.Protos.Health.HealthBase
 {
     private static readonly TimeSpan WatchInterval = TimeSpan.FromMilliseconds(500);
 

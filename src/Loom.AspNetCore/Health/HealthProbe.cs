@@ -62,7 +62,9 @@ internal sealed class HealthProbe(ILoomReplica store, IHostApplicationLifetime l
         return AlarmTranslation
             .All([.. status.Alarms.Where(alarm => alarm.Kind != AlarmKind.LowDisk)])
             .Select(alarm => AlarmTranslation.Name(alarm.Alarm))
-            .Concat(status.SpaceRefusal is null ? [] : [AlarmTranslation.Name(Etcd.Protos.AlarmType.Nospace)])
+            .Concat(
+                status.SpaceRefusal is null ? [] : [AlarmTranslation.Name(Loom.Client.Protos.Etcd.AlarmType.Nospace)]
+            )
             .FirstOrDefault(name => !isExcluded(name));
     }
 

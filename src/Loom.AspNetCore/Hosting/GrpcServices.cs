@@ -1,7 +1,7 @@
 using Grpc.Reflection.V1Alpha;
 using Loom.AspNetCore.Etcd;
 using ServiceDescriptor = Google.Protobuf.Reflection.ServiceDescriptor;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Hosting;
 
@@ -18,17 +18,17 @@ internal static class GrpcServices
         Wire.Lease.Descriptor,
         Wire.Locks.Lock.Descriptor,
         Wire.Election.Descriptor,
-        Admin.Protos.Writes.Descriptor,
+        Loom.Client.Protos.Admin.Writes.Descriptor,
         Wire.Maintenance.Descriptor,
         Wire.Cluster.Descriptor,
-        Admin.Protos.Examination.Descriptor,
+        Loom.Client.Protos.Admin.Examination.Descriptor,
         Wire.Auth.Descriptor,
-        Admin.Protos.Events.Descriptor,
-        Admin.Protos.Audit.Descriptor,
-        Admin.Protos.Import.Descriptor,
-        Admin.Protos.Cluster.Descriptor,
+        Loom.Client.Protos.Admin.Events.Descriptor,
+        Loom.Client.Protos.Admin.Audit.Descriptor,
+        Loom.Client.Protos.Admin.Import.Descriptor,
+        Loom.Client.Protos.Admin.Cluster.Descriptor,
         Client.Protos.Data.Descriptor,
-        Health.Protos.Health.Descriptor,
+        Loom.Client.Protos.Health.Descriptor,
         ServerReflection.Descriptor,
         Grpc.Reflection.V1.ServerReflection.Descriptor,
     ];

@@ -3,7 +3,7 @@ using System.Globalization;
 using Grpc.Core;
 using Loom.Client.Translation;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
 

@@ -4,7 +4,7 @@ using Loom.Client.Connections;
 using Loom.Client.Protos;
 using Loom.Client.Translation;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Client.Calls;
 

@@ -1,8 +1,8 @@
 using System.IO.Hashing;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.Store.Inspection;
-using static Loom.AspNetCore.Etcd.Protos.Maintenance;
+using static Loom.Client.Protos.Etcd.Maintenance;
 
 namespace Loom.Server.Demo;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Store;
 
 namespace Loom.Server.Demo;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
-using static Loom.AspNetCore.Etcd.Protos.AlarmRequest.Types;
+using Loom.Client.Protos.Etcd;
+using static Loom.Client.Protos.Etcd.AlarmRequest.Types;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Microsoft.AspNetCore.Http;
 
 namespace Loom.AspNetCore.Tests.Etcd;

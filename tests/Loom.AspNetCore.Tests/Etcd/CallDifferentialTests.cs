@@ -1,10 +1,10 @@
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
+using static Loom.Client.Protos.Etcd.RangeRequest.Types;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

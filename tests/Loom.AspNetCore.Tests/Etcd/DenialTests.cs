@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
-using Compare = Loom.AspNetCore.Etcd.Protos.Compare;
-using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
-using Permission = Loom.AspNetCore.Etcd.Protos.Permission;
+using Compare = Loom.Client.Protos.Etcd.Compare;
+using Locks = Loom.Client.Protos.Etcd.Locks;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

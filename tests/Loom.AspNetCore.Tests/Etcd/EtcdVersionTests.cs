@@ -1,5 +1,5 @@
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 
 namespace Loom.AspNetCore.Tests.Etcd;

@@ -184,7 +184,7 @@ internal sealed class EtcdctlTests
         {
             Assert.That(Ctl("snapshot", "save", file), Does.Contain($"Snapshot saved at {file}"));
             Loom.Store.LoomBackupReport report = Loom.Store.LoomBackup.Verify(file);
-            Loom.AspNetCore.Etcd.Protos.RangeResponse all = node.Kv.Range(
+            Loom.Client.Protos.Etcd.RangeResponse all = node.Kv.Range(
                 new()
                 {
                     Key = Google.Protobuf.ByteString.CopyFrom(0),

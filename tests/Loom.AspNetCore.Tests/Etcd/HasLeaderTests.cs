@@ -1,11 +1,11 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Raft;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
+using Watch = Loom.Client.Protos.Etcd.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

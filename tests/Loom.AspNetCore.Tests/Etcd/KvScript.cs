@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
-using static Loom.AspNetCore.Etcd.Protos.Compare.Types;
-using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
+using Loom.Client.Protos.Etcd;
+using static Loom.Client.Protos.Etcd.Compare.Types;
+using static Loom.Client.Protos.Etcd.RangeRequest.Types;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -2,10 +2,10 @@ using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
-using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
+using Watch = Loom.Client.Protos.Etcd.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

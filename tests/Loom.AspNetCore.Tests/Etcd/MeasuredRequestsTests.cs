@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using Loom.AspNetCore.Etcd.Protos;
-using static Loom.AspNetCore.Etcd.Protos.Compare.Types;
-using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
+using Loom.Client.Protos.Etcd;
+using static Loom.Client.Protos.Etcd.Compare.Types;
+using static Loom.Client.Protos.Etcd.RangeRequest.Types;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -2,10 +2,10 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using static Loom.AspNetCore.Etcd.Protos.RangeRequest.Types;
+using static Loom.Client.Protos.Etcd.RangeRequest.Types;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

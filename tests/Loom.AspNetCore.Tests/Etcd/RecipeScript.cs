@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
-using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
+using Loom.Client.Protos.Etcd;
+using Locks = Loom.Client.Protos.Etcd.Locks;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

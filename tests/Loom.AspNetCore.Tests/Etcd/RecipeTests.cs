@@ -5,13 +5,13 @@ using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Tests.Etcd.Gateway;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
-using Permission = Loom.AspNetCore.Etcd.Protos.Permission;
+using Locks = Loom.Client.Protos.Etcd.Locks;
+using Permission = Loom.Client.Protos.Etcd.Permission;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

@@ -4,7 +4,7 @@ using System.Net.Http.Headers;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Http.Features;

@@ -5,7 +5,7 @@ using System.Net;
 using Google.Protobuf;
 using Loom.AspNetCore.Counting;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;

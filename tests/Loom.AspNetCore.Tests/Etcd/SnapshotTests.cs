@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
 using Loom.Store;
 using Loom.TestNodes;

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.AspNetCore.Etcd.Protos;
-using Locks = Loom.AspNetCore.Etcd.Protos.Locks;
+using Loom.Client.Protos.Etcd;
+using Locks = Loom.Client.Protos.Etcd.Locks;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 

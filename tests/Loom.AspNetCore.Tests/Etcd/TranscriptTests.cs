@@ -1,5 +1,5 @@
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
 

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 
 namespace Loom.AspNetCore.Tests.Etcd;

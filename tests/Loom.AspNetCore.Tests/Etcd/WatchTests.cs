@@ -2,11 +2,11 @@ using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;
-using Watch = Loom.AspNetCore.Etcd.Protos.Watch;
+using Watch = Loom.Client.Protos.Etcd.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -473,7 +473,7 @@ internal sealed class WatchTests
 
         internal static string Text(Event change)
         {
-            Loom.AspNetCore.Etcd.Protos.KeyValue pair = change.Kv;
+            Loom.Client.Protos.Etcd.KeyValue pair = change.Kv;
             string said = string.Create(
                 CultureInfo.InvariantCulture,
                 $"{pair.Key.ToStringUtf8()}={pair.Value.ToStringUtf8()} {pair.CreateRevision}/{pair.ModRevision}/{pair.Version}"

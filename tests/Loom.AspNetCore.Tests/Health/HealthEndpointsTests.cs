@@ -1,6 +1,6 @@
 using System.Net;
 using Grpc.Core;
-using Loom.AspNetCore.Health.Protos;
+using Loom.Client.Protos;
 using Loom.Raft;
 using Loom.Store;
 using Loom.TestNodes;
@@ -94,7 +94,7 @@ internal sealed class HealthEndpointsTests
     public async Task Grpc_health_knows_the_whole_server_only()
     {
         await using TestNode node = await TestNode.StartAsync();
-        Loom.AspNetCore.Health.Protos.Health.HealthClient client = new(node.Channel);
+        Loom.Client.Protos.Health.HealthClient client = new(node.Channel);
         Assert.That(
             (await client.CheckAsync(new HealthCheckRequest())).Status,
             Is.EqualTo(HealthCheckResponse.Types.ServingStatus.Serving)

@@ -5,7 +5,7 @@ using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.AspNetCore.Etcd.Gateway;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using GrpcMethod = Grpc.Core.Method<byte[], byte[]>;

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Authentication.BearerToken;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Tests.Mapping;
 

@@ -2,13 +2,13 @@ using System.Net;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
-using Loom.AspNetCore.Health.Protos;
+using Loom.Client.Protos;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Tests.Mapping;
 
@@ -130,11 +130,9 @@ internal sealed class OwnApplicationTests
     }
 
     private async Task<HealthCheckResponse> CheckAsync(string url) =>
-        await new Loom.AspNetCore.Health.Protos.Health.HealthClient(member.Channel(url)).CheckAsync(
-            new HealthCheckRequest()
-        );
+        await new Loom.Client.Protos.Health.HealthClient(member.Channel(url)).CheckAsync(new HealthCheckRequest());
 
-    private sealed class OwnHealth : Loom.AspNetCore.Health.Protos.Health.HealthBase;
+    private sealed class OwnHealth : Loom.Client.Protos.Health.HealthBase;
 
     private sealed class Refusing : Interceptor
     {

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Admin.Protos;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Admin;
+using Loom.Client.Protos.Etcd;
 using Loom.Store.Inspection;
 using Loom.TestSupport;
 
@@ -16,7 +16,7 @@ internal static class ClusterCalls
 
     public static Auth.AuthClient Auth(this MemberProcess member) => new(member.Channel);
 
-    public static AspNetCore.Etcd.Protos.Cluster.ClusterClient Cluster(this MemberProcess member) =>
+    public static Loom.Client.Protos.Etcd.Cluster.ClusterClient Cluster(this MemberProcess member) =>
         new(member.Channel);
 
     public static Maintenance.MaintenanceClient Maintenance(this MemberProcess member) => new(member.Channel);
@@ -78,7 +78,7 @@ internal static class ClusterCalls
     {
         try
         {
-            ClusterStatusResponse response = await new AspNetCore.Admin.Protos.Cluster.ClusterClient(
+            ClusterStatusResponse response = await new Loom.Client.Protos.Admin.Cluster.ClusterClient(
                 member.Channel
             ).StatusAsync(new ClusterStatusRequest(), await cluster.RootAsync(member), DateTime.UtcNow.AddSeconds(10));
             return ReportJson.Read(response.Report);

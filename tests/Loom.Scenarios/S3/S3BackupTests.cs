@@ -7,7 +7,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Amazon.S3.Model;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.S3;
 using Loom.Scenarios.Processes;
 using Loom.Store;

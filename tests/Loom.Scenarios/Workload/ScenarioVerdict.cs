@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.Simulation.Checkers;
 using Loom.Simulation.History;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.Simulation.History;
 using Loom.TestSupport;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Scenarios.Processes;
 using Loom.TestSupport;
 

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Server.Cli;
 using Loom.Server.Cli.Cluster;

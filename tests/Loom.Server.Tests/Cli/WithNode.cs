@@ -1,5 +1,5 @@
 using System.Text;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
 using Loom.TestSupport;

@@ -2,7 +2,7 @@ using System.Formats.Tar;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using System.Text;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Server.Certificates;
 using Loom.Server.Cli.Diagnosis;

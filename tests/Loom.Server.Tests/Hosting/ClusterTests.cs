@@ -3,7 +3,7 @@ using System.Text.Json;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli;
 using Loom.Server.Hosting;
 using Loom.TestNodes;
@@ -147,7 +147,7 @@ internal sealed class ClusterTests
     {
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call =
-            new Loom.AspNetCore.Etcd.Protos.Watch.WatchClient(channel).Watch(new Metadata { { "hasleader", "true" } });
+            new Loom.Client.Protos.Etcd.Watch.WatchClient(channel).Watch(new Metadata { { "hasleader", "true" } });
         await call.RequestStream.WriteAsync(
             new()
             {

@@ -73,10 +73,7 @@ internal sealed class CrossOriginTests
             Assert.That(
                 (
                     await node.Kv.RangeAsync(
-                        new Loom.AspNetCore.Etcd.Protos.RangeRequest
-                        {
-                            Key = Google.Protobuf.ByteString.CopyFromUtf8("a"),
-                        }
+                        new Loom.Client.Protos.Etcd.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
                     )
                 ).Count,
                 Is.Zero
@@ -116,7 +113,7 @@ internal sealed class CrossOriginTests
         Assert.That(
             (
                 await node.Kv.RangeAsync(
-                    new Loom.AspNetCore.Etcd.Protos.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
+                    new Loom.Client.Protos.Etcd.RangeRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("a") }
                 )
             ).Count,
             Is.Zero,

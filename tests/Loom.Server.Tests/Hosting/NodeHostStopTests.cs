@@ -1,6 +1,6 @@
 using System.Reflection;
 using Grpc.Net.Client;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Raft;
 using Loom.Server.Configuration;
 using Loom.Server.Hosting;

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using Loom.Store;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Etcd.Translation;
 

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Raft.Options;
 using Loom.Raft.Platform;
 using Loom.Server.Cli.Client;

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;

@@ -1,9 +1,9 @@
 using System.CommandLine;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Model;
-using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
+using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
 
 namespace Loom.Server.Cli.Cluster;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;

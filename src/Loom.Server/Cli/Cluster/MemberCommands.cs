@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;

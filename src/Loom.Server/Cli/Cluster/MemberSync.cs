@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Raft;
 using Loom.Store.Inspection;
 using Loom.Store.Options;

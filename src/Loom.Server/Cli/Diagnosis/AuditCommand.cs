@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Google.Protobuf;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;

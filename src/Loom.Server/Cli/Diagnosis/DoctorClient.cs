@@ -1,5 +1,5 @@
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Doctor;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Client;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Errors;
 
 namespace Loom.Server.Cli.Diagnosis;

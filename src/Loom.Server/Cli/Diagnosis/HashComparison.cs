@@ -2,7 +2,7 @@ using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Cluster;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.Server.Cli.Diagnosis;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
-using Loom.AspNetCore.Admin.Protos;
 using Loom.AspNetCore.Doctor;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;

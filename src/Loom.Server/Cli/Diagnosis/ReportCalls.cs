@@ -1,7 +1,7 @@
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Client;
 using Loom.Store.Inspection;
-using ClusterService = Loom.AspNetCore.Admin.Protos.Cluster.ClusterClient;
+using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
 
 namespace Loom.Server.Cli.Diagnosis;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Errors;
 using Loom.Store;
 

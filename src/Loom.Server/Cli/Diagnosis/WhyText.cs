@@ -1,5 +1,5 @@
 using System.Globalization;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Diagnosis;

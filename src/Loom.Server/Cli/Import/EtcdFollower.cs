@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store.Mvcc;
 
 namespace Loom.Server.Cli.Import;

@@ -1,4 +1,4 @@
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 

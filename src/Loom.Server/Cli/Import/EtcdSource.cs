@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
 using Loom.AspNetCore.Etcd.Translation;
+using Loom.Client.Protos.Etcd;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
 using Loom.Server.Cli.Shell;

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using Google.Protobuf;
-using Loom.AspNetCore.Admin.Protos;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Admin;
+using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
-using ImportService = Loom.AspNetCore.Admin.Protos.Import.ImportClient;
+using ImportService = Loom.Client.Protos.Admin.Import.ImportClient;
 
 namespace Loom.Server.Cli.Import;
 

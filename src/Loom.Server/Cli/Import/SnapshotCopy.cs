@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Admin.Protos;
+using Loom.Client.Protos.Admin;
 using Loom.Store.Commands;
 using Loom.Store.State;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Data;
 using Loom.Server.Errors;
 

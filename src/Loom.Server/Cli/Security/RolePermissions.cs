@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Server.Cli.Shell;
 using KeyRange = Loom.Store.KeyRange;
 

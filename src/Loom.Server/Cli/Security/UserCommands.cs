@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.Client.Translation;
 using Loom.Server.Errors;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Text;
 using Google.Protobuf;
 using Loom.AspNetCore.Etcd.Gateway;
-using Loom.AspNetCore.Etcd.Protos;
+using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
 using Loom.TestSupport;
 using Microsoft.AspNetCore.Http;
@@ -71,7 +71,7 @@ internal sealed class JsonGatewayTests
         byte[] value = new byte[1_400_000];
         new Random(1).NextBytes(value);
         await node.Kv.PutAsync(
-            new Loom.AspNetCore.Etcd.Protos.PutRequest
+            new Loom.Client.Protos.Etcd.PutRequest
             {
                 Key = Google.Protobuf.ByteString.CopyFromUtf8("a"),
                 Value = Google.Protobuf.ByteString.CopyFrom(value),

@@ -4,7 +4,7 @@ using Loom.AspNetCore.Etcd.Translation;
 using Loom.Raft;
 using Loom.Store;
 using Loom.TestSupport;
-using Wire = Loom.AspNetCore.Etcd.Protos;
+using Wire = Loom.Client.Protos.Etcd;
 
 namespace Loom.AspNetCore.Tests.Etcd.Translation;
 
