@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using Loom.AspNetCore.Etcd;
-using Loom.AspNetCore.Health;
 using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;

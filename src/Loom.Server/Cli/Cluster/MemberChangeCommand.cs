@@ -1,12 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
-using Google.Protobuf;
 using Loom.Client.Protos.Admin;
 using Loom.Server.Cli.Diagnosis;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
 using ClusterService = Loom.Client.Protos.Admin.Cluster.ClusterClient;
-using RangeRequest = Loom.Client.Protos.Etcd.RangeRequest;
 
 namespace Loom.Server.Cli.Cluster;
 

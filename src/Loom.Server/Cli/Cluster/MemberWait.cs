@@ -2,7 +2,6 @@ using System.CommandLine;
 using Loom.Platform;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Diagnosis;
-using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store.Inspection;
 
