@@ -18,18 +18,10 @@ internal static class Quorum
                 await store.ReadBarrierAsync(cancellationToken).ConfigureAwait(false);
                 return;
             }
-            catch (LoomException exception) when (Passes(exception) && Environment.TickCount64 < until)
+            catch (LoomException exception) when (exception.IsTransient && Environment.TickCount64 < until)
             {
                 await Task.Delay(Pause, cancellationToken).ConfigureAwait(false);
             }
         }
     }
-
-    private static bool Passes(LoomException exception) =>
-        exception.Code
-            is LoomErrorCode.NoQuorum
-                or LoomErrorCode.DeadlineExceeded
-                or LoomErrorCode.LeaderChanged
-                or LoomErrorCode.StateAwaited
-                or LoomErrorCode.Overloaded;
 }
