@@ -1,5 +1,3 @@
-using Loom.Raft.Transport;
-
 namespace Loom.Raft.Rpc;
 
 /// <summary>The response to a <see cref="RpcRequest"/>, or why there is none. On the wire: problem | bytes.</summary>

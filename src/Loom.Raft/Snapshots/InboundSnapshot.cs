@@ -1,5 +1,3 @@
-using Loom.Raft.Transport;
-
 namespace Loom.Raft.Snapshots;
 
 /// <summary>

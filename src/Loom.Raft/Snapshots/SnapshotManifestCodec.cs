@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using Loom.Platform;
 using Loom.Raft.Model;
-using Loom.Raft.Transport;
 
 namespace Loom.Raft.Snapshots;
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Loom.Raft.Transport;
 
 namespace Loom.Raft.Snapshots;
 
