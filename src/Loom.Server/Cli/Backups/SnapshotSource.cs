@@ -2,7 +2,6 @@ using Loom.Client.Protos.Etcd;
 using Loom.Raft.Options;
 using Loom.Raft.Platform;
 using Loom.Server.Cli.Client;
-using Loom.Server.Cli.Shell;
 using Loom.Server.Errors;
 using Loom.Store;
 

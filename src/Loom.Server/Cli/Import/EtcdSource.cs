@@ -3,7 +3,6 @@ using Loom.AspNetCore.Etcd.Translation;
 using Loom.Client.Protos.Etcd;
 using Loom.Raft.Options;
 using Loom.Server.Cli.Client;
-using Loom.Server.Cli.Shell;
 
 namespace Loom.Server.Cli.Import;
 

@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Loom.Raft.Options;
-using Loom.Server.Cli.Shell;
 using Loom.Store.Snapshots;
 using Microsoft.Win32.SafeHandles;
 

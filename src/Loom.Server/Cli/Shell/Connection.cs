@@ -1,5 +1,4 @@
 using Loom.Server.Certificates;
-using Loom.Server.Cli.Client;
 
 namespace Loom.Server.Cli.Shell;
 
