@@ -64,7 +64,8 @@ internal static class ReplicaCalls
     public static LoadReport RecentLoad(this ILoomReplica store) => store is LoomStore own ? own.Replica.Load : default;
 
     /// <inheritdoc cref="Replica.StoreReplica.Inspector"/>
-    public static MemberInspector? Inspector(this ILoomReplica store) => (store as LoomStore)?.Replica.Inspector;
+    public static MemberInspector? Inspector(this ILoomReplica store) =>
+        (store as LoomStore)?.Replica.Inspector as MemberInspector;
 
     /// <summary>The folder that an open observer has made for itself. Its meters carry that path. Null: a member.</summary>
     public static string? ObserverFolder(this ILoomReplica store) =>

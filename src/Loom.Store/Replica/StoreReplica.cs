@@ -3,7 +3,6 @@ using Loom.Raft;
 using Loom.Store.Apply;
 using Loom.Store.Diagnostics;
 using Loom.Store.Events;
-using Loom.Store.Inspection;
 using Loom.Store.Maintenance;
 using Loom.Store.Model;
 using Loom.Store.Reads;
@@ -177,7 +176,7 @@ internal sealed partial class StoreReplica : IAsyncDisposable
     public bool IsClosed => isClosed;
 
     /// <summary>What reports on this member to other members. It is disposed of with the replica; null: none.</summary>
-    public MemberInspector? Inspector { get; set; }
+    public IDisposable? Inspector { get; set; }
 
     /// <summary>Throws from the moment at which closing begins.</summary>
     public void ThrowIfClosed()
