@@ -11,6 +11,7 @@ internal sealed class BurstTests
     private readonly string name = Guid.NewGuid().ToString("N");
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Each_call_returns_to_its_caller_while_the_server_has_not_responded()
     {
         TestServer server = SharedCluster.Follower;
@@ -77,6 +78,7 @@ internal sealed class BurstTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_page_is_whole_also_if_the_server_takes_few_operations_in_a_request()
     {
         await using TestServer server = await new TestServer("Loom:MaxTransactionOperations=16").StartAsync();
@@ -95,6 +97,7 @@ internal sealed class BurstTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Puts_with_a_time_to_live_take_one_call_each_and_share_their_lease()
     {
         TestServer server = SharedCluster.Follower;

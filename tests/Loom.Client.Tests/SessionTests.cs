@@ -170,6 +170,7 @@ internal sealed class SessionTests : IDisposable
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task More_writes_than_a_session_has_places_all_apply()
     {
         await using LoomClient client = server.Connect();

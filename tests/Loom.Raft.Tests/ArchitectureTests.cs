@@ -73,6 +73,7 @@ public sealed class ArchitectureTests
     private static readonly IReadOnlyList<MemberUse> Uses = MemberReferences.Of(typeof(RaftNode).Assembly);
 
     [Test]
+    [Category(Tier.Slow)]
     public void Below_the_facade_nothing_awaits_reads_a_clock_or_draws_at_random()
     {
         string[] broken =

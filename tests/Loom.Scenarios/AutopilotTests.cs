@@ -10,8 +10,8 @@ namespace Loom.Scenarios;
 
 /// <summary>
 /// E7 with real processes under load: a datacenter dies, and soon one more member may die. Once it is back, all is as
-/// before. The waits are ten times shorter than usual. A plain <c>dotnet test</c> shows the rule with members in one
-/// process (AutopilotTests of Loom.Raft).
+/// before. The waits are ten times shorter than usual. AutopilotTests of Loom.Raft shows the rule with members in one
+/// process.
 /// </summary>
 [NonParallelizable]
 public sealed class AutopilotTests

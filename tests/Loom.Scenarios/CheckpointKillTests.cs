@@ -9,7 +9,7 @@ namespace Loom.Scenarios;
 /// <summary>
 /// L9 with a real process: a member that is alone and takes checkpoints all the time is killed at random moments while
 /// one is under way, and started again. Every acknowledged put is there, with its value, its version and its revision;
-/// of what was under way either. A plain <c>dotnet test</c> ends when a kill has struck inside of a checkpoint;
+/// of what was under way either. By default the test ends when a kill has struck inside of a checkpoint;
 /// LOOM_ROUNDS=50: fifty kills.
 /// </summary>
 [NonParallelizable]

@@ -7,8 +7,8 @@ namespace Loom.Scenarios;
 
 /// <summary>
 /// Real processes, real sockets, a real disk: six members in three datacenters under load while processes die or stop.
-/// Afterwards every acknowledged write must be present on every replica, and the history linearizable. Under a plain
-/// <c>dotnet test</c> the datacenter is lost, once; LOOM_ROUNDS=3 runs each fault three times on the same cluster.
+/// Afterwards every acknowledged write must be present on every replica, and the history linearizable. By default
+/// the datacenter is lost, once; LOOM_ROUNDS=3 runs each fault three times on the same cluster.
 /// </summary>
 [NonParallelizable]
 public sealed class DatacenterLossTests

@@ -16,7 +16,7 @@ namespace Loom.Scenarios;
 /// disk runs full: the others go on, it lives, leads no more, serves reads, and recovers by itself. All disks run full:
 /// puts are refused with the code, deletes and compactions go on, nobody dies. In the end every acknowledged put is
 /// there, on every member.
-/// A plain <c>dotnet test</c> shows the rule in one process (the tests of this name of Loom.Raft and Loom.Store).
+/// The tests of this name of Loom.Raft and Loom.Store show the rule in one process.
 /// </summary>
 [NonParallelizable]
 [Category(Tier.Slow)]

@@ -12,7 +12,7 @@ namespace Loom.Scenarios;
 /// started again with the same flags and is whole, without an operator: under a new id and in its old role
 /// in everybody's configuration, the old id gone, its data equal to the others'. Afterwards every acknowledged write
 /// must be there, and the history linearizable.
-/// A plain <c>dotnet test</c> shows the rule with members in one process (RejoinTests of Loom.Raft).
+/// RejoinTests of Loom.Raft shows the rule with members in one process.
 /// </summary>
 [NonParallelizable]
 [Category(Tier.Slow)]

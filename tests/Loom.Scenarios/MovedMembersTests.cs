@@ -10,7 +10,7 @@ namespace Loom.Scenarios;
 /// <summary>
 /// N5 with real processes: members are started again under other addresses, with nothing but their flags, while clients
 /// write. All members show the new addresses, and no acknowledged write is lost.
-/// A plain <c>dotnet test</c> shows the rule with members in one process (MovedMembersTests of Loom.Raft).
+/// MovedMembersTests of Loom.Raft shows the rule with members in one process.
 /// </summary>
 [NonParallelizable]
 [Category(Tier.Slow)]

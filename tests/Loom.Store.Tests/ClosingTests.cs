@@ -17,6 +17,7 @@ internal sealed class ClosingTests
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_records_stay_when_the_applier_does_not_end()
     {
         string directory = Directory.CreateTempSubdirectory("loom-closing-").FullName;

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Raft;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;
@@ -11,6 +12,7 @@ namespace Loom.Store.Tests;
 internal sealed class KeysSampleTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_sample_runs_and_the_state_survives_a_restart()
     {
         string directory = Path.Combine(Path.GetTempPath(), "loom-keys-" + Guid.NewGuid().ToString("N"));
@@ -41,6 +43,7 @@ internal sealed class KeysSampleTests
     /// A newcomer runs it twice: the transaction must write again, or the watch behind it waits for ever.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_sample_runs_again_on_the_same_directory()
     {
         string directory = Directory.CreateTempSubdirectory("loom-keys-").FullName;

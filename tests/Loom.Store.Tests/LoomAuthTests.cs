@@ -447,6 +447,7 @@ internal sealed class LoomAuthTests
     /// readers read as fast as they can: whoever reads by newer or older users than the value's sees the hidden one.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_read_never_shows_what_was_written_while_it_was_forbidden()
     {
         ILoomReplica ann = await LoginAsync("ann");

@@ -107,6 +107,7 @@ internal sealed class LoomBackupTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Two_backups_into_one_file_do_not_mix()
     {
         byte[] archive = await ArchiveAsync();

@@ -27,6 +27,7 @@ internal sealed class LoomDirectoryTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_whole_directory_is_described_and_nothing_in_it_changes()
     {
         await FillAsync(300);
@@ -48,6 +49,7 @@ internal sealed class LoomDirectoryTests
     [Test]
     [Platform(Exclude = "Win")]
     [UnsupportedOSPlatform("windows")]
+    [Category(Tier.Slow)]
     public async Task Nobody_else_may_look_into_what_was_made_and_what_was_there_keeps_its_mode()
     {
         await FillAsync(20);
@@ -101,6 +103,7 @@ internal sealed class LoomDirectoryTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_copy_of_a_running_members_directory_starts_as_it_is_said()
     {
         await using (LoomStore store = await OpenAsync())
@@ -124,6 +127,7 @@ internal sealed class LoomDirectoryTests
     /// Bits all over each file that the start needs. Behind its end a segment is filled with zeros that nobody reads.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_flipped_bit_is_found_wherever_it_is_and_a_start_does_what_is_said_of_it()
     {
         await FillAsync(200);
@@ -158,6 +162,7 @@ internal sealed class LoomDirectoryTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_checkpoint_beyond_the_log_shows_that_the_log_lost_its_tail()
     {
         await FillAsync(20);
@@ -175,6 +180,7 @@ internal sealed class LoomDirectoryTests
     // Goal: what is said of a member without a checkpoint is what its start does. Method: the log is cut behind two
     // checkpoints, and both are deleted, in a cluster of one and of two.
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_checkpoint_below_the_log_a_member_of_one_is_refused()
     {
         InitialMember[] members = Members(1);
@@ -195,6 +201,7 @@ internal sealed class LoomDirectoryTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_checkpoint_below_the_log_a_member_of_two_starts_without_a_state_and_is_filled()
     {
         InitialMember[] members = Members(2);

@@ -70,6 +70,7 @@ internal sealed class LoomLeasesTests
 
     /// <summary>The leader's task: it looks four times a second, after two heartbeats.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_that_is_due_ends_by_itself()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

@@ -1,4 +1,5 @@
 using Loom.Raft;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests;
@@ -28,6 +29,7 @@ internal sealed class LoomRecoveryTests
     /// stored in pieces, a deleted key and a compaction.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_state_at_the_end_of_the_log_is_recovered_and_the_directory_stays_as_it_is()
     {
         await using (LoomStore store = await OpenAsync(data))
@@ -61,6 +63,7 @@ internal sealed class LoomRecoveryTests
 
     /// <summary>At each place a call may have been killed: before it wrote anything, with a part of either, or done.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task It_can_be_called_again_after_it_was_interrupted_anywhere()
     {
         await using (LoomStore store = await OpenAsync(data))
@@ -125,6 +128,7 @@ internal sealed class LoomRecoveryTests
 
     /// <summary>A power cut tears what was not flushed. That is no damage, and nothing of it was acknowledged.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_a_power_cut_left_behind_the_flushed_end_of_the_log_does_not_count()
     {
         long revision;
@@ -145,6 +149,7 @@ internal sealed class LoomRecoveryTests
 
     /// <summary>The state of the checkpoint is whole: it is offered, and never chosen in silence.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Of_a_damaged_log_the_checkpoint_is_left_and_must_be_accepted()
     {
         long revision;
@@ -175,6 +180,7 @@ internal sealed class LoomRecoveryTests
     /// applied here, and is no witness that nothing else was acknowledged.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_log_that_does_not_go_on_from_its_state_is_a_problem()
     {
         string records = Path.Combine(data, "records");
@@ -370,6 +376,7 @@ internal sealed class LoomRecoveryTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_directory_that_has_changed_since_it_was_examined_is_refused()
     {
         await using (LoomStore store = await OpenAsync(data))

@@ -23,6 +23,7 @@ internal sealed class LoomRestoreTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_bump_the_whole_history_is_there_again()
     {
         HashResult hash,
@@ -56,6 +57,7 @@ internal sealed class LoomRestoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task With_a_bump_every_pair_is_there_and_all_older_revisions_are_compacted()
     {
         KeyValue[] pairs;
@@ -101,6 +103,7 @@ internal sealed class LoomRestoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_is_written_after_a_restore_survives_restarts_and_can_be_restored_again()
     {
         await using (LoomStore old = await OpenAsync(One("old")))
@@ -137,6 +140,7 @@ internal sealed class LoomRestoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Alarms_of_the_old_cluster_are_dropped()
     {
         await using (LoomStore old = await OpenAsync(One("old")))

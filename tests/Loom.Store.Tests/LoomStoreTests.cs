@@ -80,6 +80,7 @@ internal sealed class LoomStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_setting_takes_ten_thousand_operations_in_a_transaction()
     {
         await using LoomStore store = ImmediateNode.OpenStore(
@@ -213,6 +214,7 @@ internal sealed class LoomStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_revision_that_does_not_come_ends_in_a_deadline_and_cancelling_in_a_cancellation()
     {
         await using LoomStore store = ImmediateNode.OpenStore(

@@ -262,6 +262,7 @@ internal sealed class LoomWatchTests
     /// may miss, repeat or tear a revision.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Racing_writes_and_slow_readers_miss_nothing()
     {
         const int Writes = 12_000;

@@ -19,6 +19,7 @@ internal sealed class RestartTests
     public void DeleteRoot() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_comes_back_alone_reads_locally_what_it_knew_to_be_committed()
     {
         InitialMember[] members =
@@ -207,6 +208,7 @@ internal sealed class RestartTests
 
     // .NET lists files under the normalized path, which is shorter than the one that was given.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_opens_again_in_a_directory_whose_path_has_doubled_separators()
     {
         LoomOptions options = new() { DataDirectory = root + "///live" };
@@ -223,6 +225,7 @@ internal sealed class RestartTests
     // What the caller of a failed member is told: repair the cause, and start it again. Method: the disk of the records
     // fails under large values, and works again.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_whose_disk_failed_goes_on_after_a_restart()
     {
         bool broken = false;
@@ -263,6 +266,7 @@ internal sealed class RestartTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_that_was_closed_has_nothing_to_replay()
     {
         LoomOptions options = new() { DataDirectory = Path.Combine(root, "live") };

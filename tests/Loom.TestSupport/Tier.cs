@@ -6,7 +6,7 @@ namespace Loom.TestSupport;
 /// </summary>
 internal static class Tier
 {
-    /// <summary>A test of behaviour that takes seconds. <c>.ci/run</c> has it, a plain <c>dotnet test</c> does not.</summary>
+    /// <summary>A test of behaviour that takes a second or more. <c>.ci/run</c> has it, a plain <c>dotnet test</c> does not.</summary>
     public const string Slow = "Slow";
 
     /// <summary>A further seed, a package, or a check of etcd itself. Only <c>.ci/run full</c> has it.</summary>

@@ -87,6 +87,7 @@ internal sealed class DotnetEtcdTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_is_kept_alive_and_revoked()
     {
         await using ServedNode node = await ServedNode.StartAsync();
@@ -121,6 +122,7 @@ internal sealed class DotnetEtcdTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lock_waits_for_its_holder()
     {
         await using ServedNode node = await ServedNode.StartAsync();

@@ -45,6 +45,7 @@ internal sealed class PythonClientTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Python_etcd3_logs_in()
     {
         string python = Interop.RequirePython("etcd3", "python3-etcd3");

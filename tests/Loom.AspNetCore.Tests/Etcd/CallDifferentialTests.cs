@@ -19,6 +19,7 @@ internal sealed class CallDifferentialTests
 {
     [TestCase(EtcdRelease.V34)]
     [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task Random_calls_get_etcd_s_answers(EtcdRelease release)
     {
         int seed = Number("LOOM_SEED", Random.Shared.Next());

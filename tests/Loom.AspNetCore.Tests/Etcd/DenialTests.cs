@@ -4,6 +4,7 @@ using Grpc.Core.Interceptors;
 using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Compare = Loom.Client.Protos.Etcd.Compare;
 using Locks = Loom.Client.Protos.Etcd.Locks;
 using Permission = Loom.Client.Protos.Etcd.Permission;
@@ -373,6 +374,7 @@ internal sealed class DenialTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Who_may_not_is_told_so_and_root_is_served()
     {
         using (Assert.EnterMultipleScope())
@@ -525,6 +527,7 @@ internal sealed class DenialTests
 
     /// <summary>etcd goes on delivering.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_open_watch_is_canceled_when_its_permission_goes()
     {
         await using TestNode other = await TestNode.StartAsync(options: new LoomOptions { PasswordCost = 4 });

@@ -10,6 +10,7 @@ namespace Loom.AspNetCore.Tests.Etcd;
 /// Users and roles set up and used by etcdctl, and by our own command line and the JSON gateway beside it.
 /// </summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class EtcdctlAuthTests
 {
     private TestNode node = null!;
@@ -22,7 +23,6 @@ internal sealed class EtcdctlAuthTests
     public async Task StopAsync() => await node.DisposeAsync();
 
     [Test]
-    [Category(Tier.Slow)]
     public void Etcdctl_sets_up_users_and_works_as_them()
     {
         Interop.Require("etcdctl");

@@ -103,6 +103,7 @@ internal sealed class EtcdctlTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Leases_are_granted_kept_looked_at_and_revoked()
     {
         string granted = Ctl("lease", "grant", "60");

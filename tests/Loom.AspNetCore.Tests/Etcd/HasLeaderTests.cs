@@ -20,6 +20,7 @@ internal sealed class HasLeaderTests
     private static readonly Metadata Asking = new() { { "hasleader", "true" } };
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Streams_live_through_an_election_and_are_cut_when_there_is_no_leader_for_long()
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -5,6 +5,7 @@ using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
 using Loom.Store;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Watch = Loom.Client.Protos.Etcd.Watch;
 
 namespace Loom.AspNetCore.Tests.Etcd;
@@ -16,6 +17,7 @@ namespace Loom.AspNetCore.Tests.Etcd;
 internal sealed class LargeRequestTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Ten_MiB_pass_through_grpc_the_gateway_and_watches()
     {
         EtcdLimits limits = new() { MaxRequestBytes = 10 << 20 };

@@ -105,6 +105,7 @@ internal sealed class LeaseServiceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Streams_that_are_abandoned_leave_nothing_behind()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -126,6 +127,7 @@ internal sealed class LeaseServiceTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_ends_by_time_and_takes_its_keys()
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -26,6 +26,7 @@ internal sealed class RecipeTests
 
     [TestCase(EtcdRelease.V34)]
     [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task Calls_that_wait_have_the_same_story_as_on_etcd(EtcdRelease release)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
@@ -221,6 +222,7 @@ internal sealed class RecipeTests
 
     [TestCase(EtcdRelease.V34)]
     [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task The_gateway_answers_as_etcds(EtcdRelease release)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync(release);
@@ -283,6 +285,7 @@ internal sealed class RecipeTests
 
     [TestCase(EtcdRelease.V34)]
     [TestCase(EtcdRelease.V35, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task With_authentication_the_keys_of_the_line_need_permission_as_on_etcd(EtcdRelease release)
     {
         using EtcdProcess etcd = await EtcdProcess.StartAsync(release);

@@ -27,6 +27,7 @@ internal sealed class ResponseBudgetTests
     // Method: the room is enough for one response, not for two. One client takes none of its response, over HTTP/2 or as
     // JSON; what it holds keeps large responses out, and no small one.
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_answer_holds_its_room_until_its_client_has_it_or_is_gone([Values] bool isJson)
     {
         await using TestNode node = await FilledAsync(12 << 20);
@@ -100,6 +101,7 @@ internal sealed class ResponseBudgetTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Large_answers_take_turns_and_one_that_is_larger_than_the_room_goes_alone()
     {
         await using TestNode node = await FilledAsync(1 << 20, TimeSpan.FromMinutes(2));
@@ -115,6 +117,7 @@ internal sealed class ResponseBudgetTests
     // Also of a transaction that writes, and of a delete that answers with what it deleted: refused, they were not
     // applied.
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_a_transaction_or_a_delete_answers_counts_together()
     {
         await using TestNode node = await FilledAsync(12 << 20);

@@ -5,6 +5,7 @@ using Loom.Client.Protos.Etcd;
 using Loom.Server.Configuration;
 using Loom.Store;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -42,6 +43,7 @@ internal sealed class SnapshotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Who_stops_reading_is_let_go_and_the_others_are_served_meanwhile()
     {
         await using TestNode node = await FilledAsync(400, 100_000, settings =>

@@ -17,6 +17,7 @@ internal sealed class TranscriptTests
     private static readonly string[] Scripts = ["kv", "alarms", "leases", "recipes", "auth"];
 
     [TestCaseSource(nameof(Scripts))]
+    [Category(Tier.Slow)]
     public async Task The_node_answers_as_recorded_from_etcd(string script)
     {
         await using ServedNode node = await ServedNode.StartAsync();

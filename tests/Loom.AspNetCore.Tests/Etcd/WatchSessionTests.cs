@@ -4,6 +4,7 @@ using Grpc.Core;
 using Loom.AspNetCore.Etcd;
 using Loom.Client.Protos.Etcd;
 using Loom.Store;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd;
 
@@ -15,6 +16,7 @@ internal sealed class WatchSessionTests
     /// give up their watch then.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_response_on_its_way_is_not_cancelled_when_the_stream_ends()
     {
         string directory = Directory.CreateTempSubdirectory("loom-session-").FullName;

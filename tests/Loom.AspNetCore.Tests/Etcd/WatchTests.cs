@@ -328,6 +328,7 @@ internal sealed class WatchTests
 
     /// <summary>A client that takes nothing holds up nobody, and misses nothing when it reads on.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_client_that_does_not_read_delays_nobody_and_loses_nothing()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -357,6 +358,7 @@ internal sealed class WatchTests
 
     /// <summary>A burst goes out in few packets; the last of it must not wait for the next burst.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Every_event_of_a_burst_arrives_on_every_watch_of_a_stream()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -384,6 +386,7 @@ internal sealed class WatchTests
 
     [Test]
     [Repeat(10)]
+    [Category(Tier.Slow)]
     public async Task A_node_that_stops_ends_its_streams()
     {
         TestNode node = await TestNode.StartAsync();

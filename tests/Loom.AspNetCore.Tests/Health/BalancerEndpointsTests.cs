@@ -1,6 +1,7 @@
 using Loom.Raft;
 using Loom.Store;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Health;
 
@@ -34,6 +35,7 @@ internal sealed class BalancerEndpointsTests
 
     /// <summary>Reads go on for as long as they are fresh enough; writes and leadership need the quorum now.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_quorum_only_reads_within_their_bound_go_on()
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -29,6 +29,7 @@ internal sealed class HostileCallsTests
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create<byte[]>(bytes => bytes, bytes => bytes);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_bytes_on_grpc_get_an_answer()
     {
         RandomMessages messages = new(Seed());
@@ -52,6 +53,7 @@ internal sealed class HostileCallsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_text_on_the_gateway_gets_an_answer()
     {
         RandomMessages messages = new(Seed());
@@ -80,6 +82,7 @@ internal sealed class HostileCallsTests
     /// Two bytes for each condition, and an end that is no message: who parses before counting finds that end.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Fields_are_counted_before_a_message_is_made_of_them()
     {
         byte[] conditions = [.. Enumerable.Repeat<byte[]>([0x0A, 0x00], 900_000).SelectMany(field => field), 0xFF];

@@ -65,6 +65,7 @@ internal sealed class EmbeddedClusterTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Commands_and_the_application_share_keys_and_jobs()
     {
         await members[0].LoomAsync("put", "colour", "red");

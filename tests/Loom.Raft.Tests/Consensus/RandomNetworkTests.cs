@@ -1,4 +1,5 @@
 using System.Globalization;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Consensus;
@@ -26,6 +27,7 @@ public sealed class RandomNetworkTests
     [TestCase(3, 1, 3, true)]
     [TestCase(1, 1, 2, true)]
     [TestCase(5, 1, 2, false)]
+    [Category(Tier.Slow)]
     public void Safety_holds_after_every_step_and_the_healed_cluster_agrees(
         int voters,
         int standbys,

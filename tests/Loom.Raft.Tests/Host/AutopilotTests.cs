@@ -39,6 +39,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Switched_off_it_only_says_what_it_would_do()
     {
         await using RealCluster cluster = Create(TimeSpan.Zero);

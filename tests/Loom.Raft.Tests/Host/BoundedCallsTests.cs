@@ -1,5 +1,6 @@
 using Loom.Platform;
 using Loom.Raft.Host;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -10,6 +11,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class BoundedCallsTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Calls_that_wait_for_formation_are_bounded()
     {
         await using RealCluster cluster = RealCluster.OfThree();

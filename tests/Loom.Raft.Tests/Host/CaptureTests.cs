@@ -1,4 +1,5 @@
 using Loom.Raft.Snapshots;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -7,6 +8,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class CaptureTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_capture_is_the_state_of_one_moment_while_writes_go_on()
     {
         await using RealCluster cluster = RealCluster.OfThree();

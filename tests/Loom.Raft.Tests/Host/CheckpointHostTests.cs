@@ -1,5 +1,6 @@
 using Loom.Platform;
 using Loom.Raft.Host;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -19,6 +20,7 @@ public sealed class CheckpointHostTests
     public void TearDown() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_checkpoint_is_taken_after_so_many_entries_and_at_a_clean_close()
     {
         Machine machine = new();

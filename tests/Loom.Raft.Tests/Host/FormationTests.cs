@@ -1,5 +1,6 @@
 using Loom.Raft.Host;
 using Loom.Raft.Transport;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -29,6 +30,7 @@ public sealed class FormationTests
     /// this member opens its state.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_first_write_waits_for_the_state_of_a_cluster_that_has_formed()
     {
         await using RealCluster cluster = RealCluster.OfThree();
@@ -88,6 +90,7 @@ public sealed class FormationTests
     /// as soon as the last voter is there.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Formation_waits_for_no_back_off()
     {
         await using RealCluster cluster = RealCluster.OfThree();

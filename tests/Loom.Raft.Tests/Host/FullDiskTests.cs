@@ -17,6 +17,7 @@ public sealed class FullDiskTests
     private static readonly byte[] Large = new byte[1_800_000];
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lone_member_pauses_and_goes_on_by_itself()
     {
         await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
@@ -46,6 +47,7 @@ public sealed class FullDiskTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_paused_member_closes_in_time_and_keeps_what_it_acknowledged()
     {
         await using RealCluster cluster = new(("solo", Loom.Raft.MemberRole.Voter));
@@ -87,6 +89,7 @@ public sealed class FullDiskTests
     /// Nothing is acknowledged by it and it leads no more, but it lives, and catches up when there is space.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_leader_with_a_full_disk_hands_over_and_catches_up_later()
     {
         await using RealCluster cluster = RealCluster.OfThree();

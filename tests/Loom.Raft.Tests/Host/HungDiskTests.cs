@@ -1,5 +1,6 @@
 using Loom.Raft.Host;
 using Loom.Raft.Platform;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -9,6 +10,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class HungDiskTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_leader_whose_flush_hangs_hands_over()
     {
         await using RealCluster cluster = RealCluster.OfThree();

@@ -30,6 +30,7 @@ public sealed class LeaderPlacementHostTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_setting_of_the_cluster_overrules_the_option()
     {
         await using RealCluster cluster = RealCluster.OfThree();

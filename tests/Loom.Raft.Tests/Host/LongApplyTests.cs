@@ -1,4 +1,5 @@
 using Loom.Raft.Tests.Transport;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging;
 using NUnit.Framework;
 
@@ -8,6 +9,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class LongApplyTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_entry_that_takes_over_a_second_leaves_one_line()
     {
         LogLines log = new();

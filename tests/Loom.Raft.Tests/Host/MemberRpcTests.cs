@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Raft.Rpc;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -9,6 +10,7 @@ public sealed class MemberRpcTests
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(15);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Every_member_answers_also_without_a_quorum_and_after_a_restart()
     {
         await using RealCluster cluster = await StartAsync(("spare", MemberRole.Standby));
@@ -36,6 +38,7 @@ public sealed class MemberRpcTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_bad_handler_harms_neither_its_member_nor_the_next_request()
     {
         await using RealCluster cluster = await StartAsync();
@@ -65,6 +68,7 @@ public sealed class MemberRpcTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Questions_beyond_the_bound_are_refused_and_a_close_answers_those_that_wait()
     {
         await using RealCluster cluster = await StartAsync();

@@ -10,6 +10,7 @@ public sealed class MembershipTests
     private static ulong lastId = 0x7000;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_member_becomes_three_then_five_then_three_while_writes_go_on()
     {
         await using RealCluster cluster = Five();
@@ -34,6 +35,7 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_member_takes_the_call()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -47,6 +49,7 @@ public sealed class MembershipTests
 
     /// <summary>As etcd's clients add a member: with its address alone.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_was_added_without_a_name_brings_its_own()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -63,6 +66,7 @@ public sealed class MembershipTests
 
     /// <summary>What an operator typed is no member's address: the new member says where it is (N5).</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_new_member_joins_from_another_address_than_it_was_added_with()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -83,6 +87,7 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_new_member_may_list_the_members_with_the_roles_that_they_have()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -99,6 +104,7 @@ public sealed class MembershipTests
     /// <summary>No member dials it, so it must find a quorum and the leader by itself.</summary>
     [TestCase("a", TestName = "A new member at another address lists one member")]
     [TestCase("b", TestName = "A new member at another address lists one member, and the first member is gone")]
+    [Category(Tier.Slow)]
     public async Task A_new_member_at_another_address_lists_one_member(string listed)
     {
         await using RealCluster cluster = Five();
@@ -124,6 +130,7 @@ public sealed class MembershipTests
 
     /// <summary>The list that it was started with has no datacenter, or another one. It started, so it starts again.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_new_member_is_in_the_datacenter_that_it_was_added_to()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -144,6 +151,7 @@ public sealed class MembershipTests
 
     /// <summary>E1: one of them has the place. The other one says so, and never becomes a second member.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Of_two_directories_that_come_for_one_place_one_gets_it()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -205,6 +213,7 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_was_removed_stops_and_says_why()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -232,6 +241,7 @@ public sealed class MembershipTests
 
     [TestCase(MemberRole.Joining, MemberRole.Voter)]
     [TestCase(MemberRole.Standby, MemberRole.Standby)]
+    [Category(Tier.Slow)]
     public async Task A_member_that_removes_itself_and_the_leader_hears_that_it_is_done(
         MemberRole added,
         MemberRole role
@@ -247,6 +257,7 @@ public sealed class MembershipTests
 
     /// <summary>The leader has heard it a moment ago, but without it and the removed one no majority is left.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_voter_is_not_removed_right_after_another_one_has_died()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -270,6 +281,7 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_leader_that_removes_itself_hands_over_first()
     {
         await using RealCluster cluster = await OfThreeAsync();
@@ -284,6 +296,7 @@ public sealed class MembershipTests
 
     /// <summary>No voter of before stays, so the one that comes takes over in between (E4).</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_only_voter_is_replaced_by_another_member_while_writes_go_on()
     {
         await using RealCluster cluster = Five();
@@ -314,6 +327,7 @@ public sealed class MembershipTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_cannot_be_done_is_refused_with_its_reason()
     {
         await using RealCluster cluster = await OfThreeAsync();

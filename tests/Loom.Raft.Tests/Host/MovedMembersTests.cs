@@ -5,6 +5,7 @@ namespace Loom.Raft.Tests.Host;
 
 /// <summary>Members come back under other addresses, with real nodes in this process (N5).</summary>
 [Parallelizable(ParallelScope.All)]
+[Category(Tier.Slow)]
 public sealed class MovedMembersTests
 {
     [Test]
@@ -78,7 +79,6 @@ public sealed class MovedMembersTests
 
     /// <summary>The second mistake is made while the first one stands, and a third call takes one back.</summary>
     [Test]
-    [Category(Tier.Slow)]
     public async Task Wrong_addresses_from_an_operator_cut_no_member_off()
     {
         await using RealCluster cluster = RealCluster.OfThree();

@@ -15,6 +15,7 @@ public sealed class ReadLeaseClockTests
     private static long? readerTime;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_reader_gets_no_lease_that_has_ended_although_the_loop_has_not_withdrawn_it()
     {
         await using RealCluster cluster = RealCluster.OfThree();

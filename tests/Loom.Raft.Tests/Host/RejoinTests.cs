@@ -11,6 +11,7 @@ namespace Loom.Raft.Tests.Host;
 /// under a new id and in its role, without an operator. Never with what it had forgotten.
 /// </summary>
 [Parallelizable(ParallelScope.All)]
+[Category(Tier.Slow)]
 public sealed class RejoinTests
 {
     [Test]
@@ -84,7 +85,6 @@ public sealed class RejoinTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task One_member_after_the_other_may_be_emptied_all_of_them_and_again()
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());
@@ -106,7 +106,6 @@ public sealed class RejoinTests
     /// Two of three are gone: the one that is left decides nothing with an empty one, and no second cluster forms.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_emptied_member_does_not_stand_in_for_a_lost_majority()
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());
@@ -192,7 +191,6 @@ public sealed class RejoinTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public async Task Of_damaged_directories_the_newest_is_kept()
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());
@@ -260,7 +258,6 @@ public sealed class RejoinTests
     /// remember: the first accusation has to last.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_old_copy_is_refused_however_often_it_is_started()
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());
@@ -307,7 +304,6 @@ public sealed class RejoinTests
     /// what they remember is a start that it never was.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_old_copy_that_was_started_often_before_it_met_anybody_is_put_aside()
     {
         await using RealCluster cluster = await Written(RealCluster.OfThree());

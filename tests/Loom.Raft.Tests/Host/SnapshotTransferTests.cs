@@ -62,6 +62,7 @@ public sealed class SnapshotTransferTests
     /// of another.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_member_that_lost_its_records_takes_the_state_of_another()
     {
         await using RealCluster cluster = ThatTruncates();

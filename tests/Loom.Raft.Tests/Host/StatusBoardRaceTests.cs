@@ -1,4 +1,5 @@
 using Loom.Raft.Host;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Host;
@@ -12,6 +13,7 @@ public sealed class StatusBoardRaceTests
     /// A race, so a pass proves nothing by itself; without the barrier in Publish about two runs of three fail.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_publication_between_asking_and_looking_is_never_missed()
     {
         Configuration configuration = new(PlacementGoal.Majority, [], []);

@@ -8,6 +8,7 @@ namespace Loom.Raft.Tests.Host;
 public sealed class ThreeMembersTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Members_form_in_any_order_and_every_one_of_them_takes_writes()
     {
         await using RealCluster cluster = new(
@@ -53,6 +54,7 @@ public sealed class ThreeMembersTests
     // Goal: who waits for its own past at a start does not wait for what the others did meanwhile, which on a full disk
     // may never go in (S6). Method: they go on without it and tell it everything.
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_was_known_to_be_committed_at_the_start_does_not_move_with_what_peers_say()
     {
         await using RealCluster cluster = RealCluster.OfThree();
@@ -77,6 +79,7 @@ public sealed class ThreeMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Writes_go_on_when_the_leader_stops_and_it_catches_up_when_it_returns()
     {
         await using RealCluster cluster = RealCluster.OfThree();
@@ -99,6 +102,7 @@ public sealed class ThreeMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task What_may_be_lost_counts_only_voters_that_the_leader_hears()
     {
         await using RealCluster cluster = RealCluster.OfThree();
@@ -128,6 +132,7 @@ public sealed class ThreeMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task All_members_restart_from_their_disks()
     {
         await using RealCluster cluster = RealCluster.OfThree();
@@ -229,6 +234,7 @@ public sealed class ThreeMembersTests
     /// next start.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Closing_under_load_answers_everybody_and_loses_nothing_acknowledged()
     {
         await using RealCluster cluster = RealCluster.OfThree();

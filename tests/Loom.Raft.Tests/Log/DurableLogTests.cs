@@ -5,6 +5,7 @@ using Loom.Raft.Model;
 using Loom.Raft.Platform;
 using Loom.Simulation.LogLevel;
 using Loom.Testing.Disk;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Log;
@@ -29,6 +30,7 @@ internal sealed class DurableLogTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_random_life_loses_nothing_flushed_and_invents_nothing() =>
         Gen.ULong.Sample(seed => new LogModel(seed).Run(150), iter: 30, threads: 1);
 
@@ -449,6 +451,7 @@ internal sealed class DurableLogTests
     /// </summary>
     [TestCase(true)]
     [TestCase(false)]
+    [Category(Tier.Slow)]
     public void A_crash_at_any_operation_of_an_install_leaves_the_former_log_or_the_snapshot(bool powerCut)
     {
         bool former = false,
@@ -509,6 +512,7 @@ internal sealed class DurableLogTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_loop_appends_while_the_writer_writes()
     {
         string directory = Path.Combine(Path.GetTempPath(), "loom-log-" + Guid.NewGuid().ToString("N"));

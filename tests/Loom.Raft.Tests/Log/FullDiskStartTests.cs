@@ -1,6 +1,7 @@
 using Loom.Raft.Log;
 using Loom.Raft.Platform;
 using Loom.Testing.Disk;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Log;
@@ -70,6 +71,7 @@ internal sealed class FullDiskStartTests
 
     /// <summary>The start that has no spare is cut off at each of its steps, three times in a row.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_start_that_is_cut_off_leaves_the_next_one_its_space([Values] bool powerCut)
     {
         UseUpSpares();

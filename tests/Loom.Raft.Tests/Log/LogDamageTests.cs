@@ -67,6 +67,7 @@ internal sealed class LogDamageTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_log_cut_anywhere_below_its_synced_end_is_refused()
     {
         SimulatedDisk disk = Flushed(out List<Entry> entries);

@@ -1,5 +1,6 @@
 using Loom.Raft.Options;
 using Loom.Store.Tests.Model;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Model;
@@ -7,6 +8,7 @@ namespace Loom.Raft.Tests.Model;
 internal sealed class RaftNodeOptionsTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public void Properties_their_comments_and_their_checks_say_what_the_table_says()
     {
         List<string> differences = OptionProperties.Differences<RaftNodeOptions>(

@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Replica;
@@ -100,6 +101,7 @@ public sealed class LeaderHealthTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Disks_that_are_slow_alike_move_nobody()
     {
         ReplicaCluster cluster = new(3);

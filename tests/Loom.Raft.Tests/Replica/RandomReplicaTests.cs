@@ -1,5 +1,6 @@
 using System.Globalization;
 using Loom.Raft.Consensus;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Replica;
@@ -23,6 +24,7 @@ public sealed class RandomReplicaTests
     public void What_callers_are_told_is_true(int seed) => new Run(seed, snapshots: false).Play();
 
     [Test]
+    [Category(Tier.Slow)]
     public void What_callers_are_told_is_true_where_logs_are_cut_and_states_installed()
     {
         int installed = 0;

@@ -94,6 +94,7 @@ public sealed class SnapshotManifestCodecTests
     /// no more memory than a small multiple of the input.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void The_decoder_survives_whatever_it_is_given()
     {
         Gen<byte[]> damaged =

@@ -53,6 +53,7 @@ public sealed class TransferCodecTests
     /// A decoder answers with a message or a WireException, and allocates no more than a small multiple of its input.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Decoders_survive_whatever_a_peer_sends()
     {
         Gen<byte[]> damaged =

@@ -12,6 +12,7 @@ public sealed class TransferTests
     private const int Megabyte = 1024 * 1024;
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_state_arrives_as_it_was_captured()
     {
         using TransferCluster cluster = new(["a", "b"]);
@@ -41,6 +42,7 @@ public sealed class TransferTests
     /// never sent again, and the whole is equal.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_broken_transfer_goes_on_where_it_stood([Values(1, 2, 3)] int seed)
     {
         Random random = new(seed);
@@ -108,6 +110,7 @@ public sealed class TransferTests
     /// copy is taken.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Damage_at_the_source_is_refused_and_another_is_asked()
     {
         using TransferCluster cluster = new(["a", "a", "b"]);
@@ -144,6 +147,7 @@ public sealed class TransferTests
     /// anew.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Damage_on_the_way_breaks_the_connection_and_no_more()
     {
         FlippingProxy? proxy = null;
@@ -181,6 +185,7 @@ public sealed class TransferTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_rate_limit_holds()
     {
         using TransferCluster cluster = new(["a", "b"], bytesPerSecond: 16 * Megabyte);
@@ -193,6 +198,7 @@ public sealed class TransferTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_third_receiver_is_refused_until_there_is_a_place()
     {
         using TransferCluster cluster = new(["a", "b", "c", "d"], bytesPerSecond: 16 * Megabyte);
@@ -220,6 +226,7 @@ public sealed class TransferTests
     /// Two members of a datacenter need the state: one fetches it from afar, the other copies it locally (S4).
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void One_transfer_enters_a_datacenter()
     {
         using TransferCluster cluster = new(["a", "a", "b"], bytesPerSecond: 16 * Megabyte);
@@ -278,6 +285,7 @@ public sealed class TransferTests
     /// The capture outlives its connection only for a while; a receiver that comes later begins anew.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_capture_that_nobody_comes_back_for_is_given_up()
     {
         using TransferCluster cluster = new(
@@ -305,6 +313,7 @@ public sealed class TransferTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_capture_is_held_no_longer_than_it_may_be()
     {
         using TransferCluster cluster = new(
@@ -324,6 +333,7 @@ public sealed class TransferTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Closing_in_the_middle_waits_for_nobody()
     {
         TransferCluster cluster = new(["a", "b"], bytesPerSecond: 16 * Megabyte);

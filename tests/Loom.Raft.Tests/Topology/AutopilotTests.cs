@@ -20,6 +20,7 @@ public sealed class AutopilotTests
     public void AllIsWell() => run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, Usual));
 
     [Test]
+    [Category(Tier.Slow)]
     public void Nothing_is_done_while_every_voter_is_heard()
     {
         run.Pass(3600);
@@ -47,6 +48,7 @@ public sealed class AutopilotTests
 
     /// <summary>Only one datacenter has a standby left.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void No_vote_moves_where_a_datacenter_would_get_a_majority()
     {
         run = new AutopilotRun(Placements.Of(PlacementGoal.Majority, "east ~east west south ~south"));
@@ -58,6 +60,7 @@ public sealed class AutopilotTests
 
     /// <summary>Each write needs m3 before and after.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void No_vote_moves_where_no_more_could_be_lost()
     {
         run = new AutopilotRun(Placements.Of(PlacementGoal.TwoDatacenters, "east east west ~east"));
@@ -67,6 +70,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_standby_of_a_lost_datacenter_gets_its_vote_if_the_voter_never_returns()
     {
         run.Away(5, 6);
@@ -111,6 +115,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Additional_votes_stay_when_an_operator_removes_the_lost_datacenter()
     {
         run.Away(5, 6);
@@ -141,6 +146,7 @@ public sealed class AutopilotTests
     /// <summary>More votes would let more be lost, but each write would need more disks.</summary>
     [TestCase(PlacementGoal.Majority)]
     [TestCase(PlacementGoal.TwoDatacenters)]
+    [Category(Tier.Slow)]
     public void Votes_that_moved_without_a_mark_come_back_and_keep_their_number(PlacementGoal goal)
     {
         for (int datacenters = 2; datacenters <= 7; datacenters++)
@@ -160,6 +166,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void All_is_as_before_once_the_datacenter_has_been_back_for_5_minutes()
     {
         run.Away(5, 6);
@@ -196,6 +203,7 @@ public sealed class AutopilotTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_member_that_stays_away_does_not_hold_up_its_datacenter()
     {
         run.Away(5, 6);

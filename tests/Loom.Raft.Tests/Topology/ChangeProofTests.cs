@@ -115,6 +115,7 @@ public sealed class ChangeProofTests
     /// </summary>
     [TestCase(PlacementGoal.Majority)]
     [TestCase(PlacementGoal.TwoDatacenters)]
+    [Category(Tier.Slow)]
     public void A_repair_is_never_refused(PlacementGoal goal)
     {
         int repairs = 0;
@@ -148,6 +149,7 @@ public sealed class ChangeProofTests
     /// <summary>While voters change, each half must still commit (E4).</summary>
     [TestCase(PlacementGoal.Majority)]
     [TestCase(PlacementGoal.TwoDatacenters)]
+    [Category(Tier.Slow)]
     public void A_joint_configuration_can_lose_what_both_of_its_halves_can(PlacementGoal goal)
     {
         foreach (string places in (string[])["a b c d e", "a a b b c", "a a a b c", "a a b c d"])

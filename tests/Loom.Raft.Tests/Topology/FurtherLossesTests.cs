@@ -1,5 +1,6 @@
 using CsCheck;
 using Loom.Raft.Consensus.Membership;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Topology;
@@ -33,6 +34,7 @@ public sealed class FurtherLossesTests
         select isJoint && JointConsensus.CanCommit(joint) ? joint : wanted;
 
     [Test]
+    [Category(Tier.Slow)]
     public void No_sentence_allows_a_loss_that_stops_writes() =>
         (
             from configuration in InForce

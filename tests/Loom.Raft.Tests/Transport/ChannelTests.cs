@@ -53,6 +53,7 @@ public sealed class ChannelTests
     /// reads nothing, and the rest is for the channel's thread.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void What_the_socket_does_not_take_at_once_follows_in_order()
     {
         using Pair pair = new(new ChannelSettings { QueueBytes = 256 * 1024 * 1024, SilenceLimit = 60_000_000_000 });
@@ -141,6 +142,7 @@ public sealed class ChannelTests
 
     /// <summary>N2: port scans, health checks, half-open connections and garbage disturb nobody.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Scanning_the_peer_port_disturbs_nobody()
     {
         using Pair pair = new(new ChannelSettings { HandshakeLimit = 500_000_000 });
@@ -182,6 +184,7 @@ public sealed class ChannelTests
     /// names, each refused.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Greetings_of_strangers_cost_few_short_lines()
     {
         LinesLog log = new();

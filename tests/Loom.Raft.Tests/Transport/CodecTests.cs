@@ -127,6 +127,7 @@ public sealed class CodecTests
     /// allocates no more than a small multiple of its input.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Decoders_survive_whatever_a_peer_sends()
     {
         Gen<byte[]> damaged =

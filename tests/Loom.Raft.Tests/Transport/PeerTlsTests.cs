@@ -385,6 +385,7 @@ public sealed class PeerTlsTests
     /// N2: a member far away takes longer for its handshake than a machine nearby for a hundred connections.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_flood_from_one_address_keeps_no_other_one_out()
     {
         StartBoth(new ChannelSettings { HandshakeLimit = 600_000_000_000 });

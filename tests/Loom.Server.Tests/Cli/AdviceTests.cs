@@ -10,6 +10,7 @@ namespace Loom.Server.Tests.Cli;
 /// command out of the message and runs it.
 /// </summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class AdviceTests
 {
     private TestNode node = null!;

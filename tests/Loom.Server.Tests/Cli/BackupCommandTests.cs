@@ -2,6 +2,7 @@ using System.Text.Json;
 using Loom.Raft;
 using Loom.Store;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -96,6 +97,7 @@ internal sealed class BackupCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_node_that_dies_on_the_way_leaves_no_file()
     {
         for (int i = 0; i < 300; i++)
@@ -127,6 +129,7 @@ internal sealed class BackupCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_damaged_file_is_found_and_json_has_the_figures()
     {
         await BackUpAsync();

@@ -35,6 +35,7 @@ internal sealed class BackupsCommandsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_encrypted_backup_is_written_listed_verified_and_tested()
     {
         string id = LoomBackupKeys.Create(Key).Ids[0];
@@ -118,6 +119,7 @@ internal sealed class BackupsCommandsTests
     [TestCase("keys")]
     [TestCase("verify")]
     [TestCase("prune")]
+    [Category(Tier.Slow)]
     public async Task A_command_is_never_taken_for_the_name_of_a_file(string word)
     {
         await using TestNode node = await TestNode.StartAsync();

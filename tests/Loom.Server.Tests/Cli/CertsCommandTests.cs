@@ -28,6 +28,7 @@ internal sealed class CertsCommandTests
     public void RemoveDirectory() => Directory.Delete(directory, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Every_pair_comes_from_its_ca_and_is_good_for_the_hosts()
     {
         string to = Path.Combine(directory, "certs");
@@ -73,6 +74,7 @@ internal sealed class CertsCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_empty_folder_behind_a_link_is_filled()
     {
         string vault = Directory.CreateDirectory(Path.Combine(directory, "vault")).FullName;

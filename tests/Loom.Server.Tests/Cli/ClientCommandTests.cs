@@ -105,6 +105,7 @@ internal sealed class ClientCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_key_that_is_not_there_is_exit_code_3()
     {
         Assert.That(await RunAsync("get", "none"), Is.EqualTo((3, "", "not found: none\n")));

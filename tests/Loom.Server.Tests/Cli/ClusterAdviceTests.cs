@@ -85,6 +85,7 @@ internal sealed class ClusterAdviceTests
 
     // A client with little time left before the member's response, and then its outcome was unknown.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_write_before_the_cluster_has_formed_was_not_applied_whatever_time_it_has()
     {
         await using ServedCluster cluster = new();

@@ -1,4 +1,5 @@
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -6,6 +7,7 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class ConfigRightsTests : WithNode
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_user_reads_the_settings_and_only_root_changes_or_tries_one()
     {
         EnableUsers();

@@ -45,6 +45,7 @@ internal sealed class HistoryAndDiffTests : WithNode
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Diff_shows_what_was_added_changed_and_deleted()
     {
         await PutAsync("a/changed", "x\ny\n");
@@ -128,7 +129,10 @@ internal sealed class HistoryAndDiffTests : WithNode
                         }
                     )
                 ) + (round % 4 == 1 ? "open end" : "");
-            IEnumerable<string> hunks = UnifiedDiff.Of(ByteString.CopyFromUtf8(before).Memory, ByteString.CopyFromUtf8(after).Memory);
+            IEnumerable<string> hunks = UnifiedDiff.Of(
+                ByteString.CopyFromUtf8(before).Memory,
+                ByteString.CopyFromUtf8(after).Memory
+            );
             await File.WriteAllTextAsync(shell.At("value"), before);
 
             string said = Interop.Run("patch", ["-u", "-F0", shell.At("value")], string.Join('\n', hunks) + "\n");

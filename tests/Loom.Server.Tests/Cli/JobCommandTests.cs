@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Loom.Store;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -17,6 +18,7 @@ internal sealed class JobCommandTests
     public async Task StopAsync() => await node.DisposeAsync();
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_operator_finds_a_dead_job_reads_its_error_and_retries_it()
     {
         LoomJobs mail = new(node.Store, "mail");
@@ -72,6 +74,7 @@ internal sealed class JobCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_queue_is_counted_paused_limited_and_purged()
     {
         // More than one entry of a purge holds, and parked ones among them.
@@ -105,6 +108,7 @@ internal sealed class JobCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_graph_is_shown_with_its_steps_and_a_step_with_its_result()
     {
         LoomJobs mail = new(node.Store, "mail");

@@ -6,6 +6,7 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class LeaseCommandTests : WithNode
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_is_granted_shown_renewed_and_revoked()
     {
         string id = (await LoomAsync("lease grant 5m")).Output.TrimEnd();

@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Cli;
 
@@ -7,6 +8,7 @@ namespace Loom.Server.Tests.Cli;
 internal sealed class MaxAgeTests : WithNode
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Without_a_quorum_a_get_succeeds_only_within_its_age()
     {
         await PutAsync("a", "1");

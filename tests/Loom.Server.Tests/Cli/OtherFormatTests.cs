@@ -9,6 +9,7 @@ namespace Loom.Server.Tests.Cli;
 
 /// <summary>Goal: intact files of another format are refused in one sentence. They are no damage, and do not change.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class OtherFormatTests
 {
     private string root = "";

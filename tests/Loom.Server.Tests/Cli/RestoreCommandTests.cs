@@ -60,6 +60,7 @@ internal sealed class RestoreCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task One_node_is_restored_and_serves_on()
     {
         string data = Path.Combine(root, "new");
@@ -256,6 +257,7 @@ internal sealed class RestoreCommandTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Another_bump_is_another_state()
     {
         ProcessCluster cluster = new(["east1@east", "west1@west"], root);

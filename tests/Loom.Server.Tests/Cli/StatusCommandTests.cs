@@ -7,6 +7,7 @@ using Loom.TestSupport;
 namespace Loom.Server.Tests.Cli;
 
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class StatusCommandTests
 {
     /// <summary>
@@ -14,7 +15,6 @@ internal sealed class StatusCommandTests
     /// others hear it.
     /// </summary>
     [Test]
-    [Category(Tier.Slow)]
     public async Task An_embedded_member_is_not_taken_for_a_dead_one()
     {
         await using ServedCluster cluster = new();

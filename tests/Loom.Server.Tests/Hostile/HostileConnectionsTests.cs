@@ -19,6 +19,7 @@ internal sealed class HostileConnectionsTests
     private const int Many = 2_000;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Streams_that_are_opened_and_abandoned_leave_nothing()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -56,6 +57,7 @@ internal sealed class HostileConnectionsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Half_open_connections_delay_nobody()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -98,6 +100,7 @@ internal sealed class HostileConnectionsTests
     /// A watcher that never reads: its events wait in bounded buffers and in the history, and writers do not notice.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_client_that_does_not_read_holds_up_nobody()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -198,6 +201,7 @@ internal sealed class HostileConnectionsTests
     /// one response stands still.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_answer_that_stands_still_ends_beside_others_that_do_not()
     {
         await using TestNode node = await TestNode.StartAsync(settings =>

@@ -22,6 +22,7 @@ internal sealed class NodeHostStopTests
     /// test moves the clock that measures the stop: 4.3 of 4.7 seconds.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_stop_in_which_everything_is_slow_still_closes_the_store()
     {
         int port = FreePorts.Take();

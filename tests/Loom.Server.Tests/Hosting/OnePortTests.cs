@@ -6,6 +6,7 @@ using Loom.Client.Protos.Etcd;
 using Loom.Server.Hosting;
 using Loom.Store.Options;
 using Loom.TestNodes;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Tests.Hosting;
@@ -17,6 +18,7 @@ namespace Loom.Server.Tests.Hosting;
 internal sealed class OnePortTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Both_protocols_are_served_beside_silent_connections()
     {
         await using TestNode node = await TestNode.StartAsync();
@@ -96,6 +98,7 @@ internal sealed class OnePortTests
     /// served at once, and the oldest silent one must be closed.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Silent_connections_keep_nobody_out()
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -40,6 +40,7 @@ internal sealed class OpenPortProcessTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task An_open_port_for_members_is_told()
     {
         RequireNetworks();

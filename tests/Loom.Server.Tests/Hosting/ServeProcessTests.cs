@@ -89,6 +89,7 @@ internal sealed class ServeProcessTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_port_or_directory_in_use_is_one_sentence_with_its_fix()
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
@@ -141,6 +142,7 @@ internal sealed class ServeProcessTests
     /// </summary>
     [Test]
     [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
+    [Category(Tier.Slow)]
     public async Task Data_is_for_the_user_of_the_node_alone()
     {
         string data = Directory.CreateDirectory(Path.Combine(directory, "data"), (UnixFileMode)0x1ED).FullName;
@@ -173,6 +175,7 @@ internal sealed class ServeProcessTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_node_ends_with_its_standard_input_where_asked_to()
     {
         using WatchedProcess serve = NodeProgram.Serve(

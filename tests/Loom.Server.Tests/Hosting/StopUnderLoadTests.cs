@@ -5,6 +5,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Loom.Client.Protos.Etcd;
 using Loom.TestNodes;
+using Loom.TestSupport;
 
 namespace Loom.Server.Tests.Hosting;
 
@@ -20,6 +21,7 @@ internal sealed class StopUnderLoadTests
     private const int CallsOnEach = 8;
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task No_write_is_left_without_an_answer_or_a_clear_refusal([Range(1, 5)] int round, [Values] bool tls)
     {
         _ = round;

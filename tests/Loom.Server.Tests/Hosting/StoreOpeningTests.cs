@@ -3,6 +3,7 @@ using Loom.Server.Configuration;
 using Loom.Server.Hosting;
 using Loom.Server.Tests.Configuration;
 using Loom.Store;
+using Loom.TestSupport;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Loom.Server.Tests.Hosting;
@@ -15,6 +16,7 @@ internal sealed class StoreOpeningTests
     /// request of that size.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_opens_with_the_largest_request_that_the_flag_takes()
     {
         string directory = Directory.CreateTempSubdirectory("loom-largest-").FullName;

@@ -27,6 +27,7 @@ internal sealed class ClientTlsTests
 
     [TestCase(false)]
     [TestCase(true)]
+    [Category(Tier.Slow)]
     public async Task Etcdctl_speaks_tls(bool mutual)
     {
         Interop.Require("etcdctl");
@@ -55,6 +56,7 @@ internal sealed class ClientTlsTests
     /// before it, and the JSON gateway does not look at it.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_common_name_of_a_client_s_certificate_is_its_user()
     {
         Interop.Require("etcdctl");
@@ -131,6 +133,7 @@ internal sealed class ClientTlsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lease_is_kept_alive_over_tls()
     {
         Interop.Require("etcdctl");
@@ -147,6 +150,7 @@ internal sealed class ClientTlsTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Who_should_not_get_in_does_not()
     {
         Interop.Require("etcdctl");

@@ -96,6 +96,7 @@ internal sealed class PeerTlsClusterTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Members_with_automatic_certificates_find_each_other()
     {
         await using ServedCluster cluster = new(peerTls: true);

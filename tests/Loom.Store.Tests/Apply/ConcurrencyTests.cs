@@ -4,6 +4,7 @@ using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Testing.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;
@@ -12,6 +13,7 @@ namespace Loom.Store.Tests.Apply;
 /// Readers beside the applier: each transaction writes one number to all keys, deletes and recreates some, and
 /// compaction runs all the time.
 /// </summary>
+[Category(Tier.Slow)]
 internal sealed class ConcurrencyTests
 {
     private const int Keys = 24;

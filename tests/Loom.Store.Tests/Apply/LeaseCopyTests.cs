@@ -2,11 +2,13 @@ using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.State;
 using Loom.Store.Tests.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Apply;
 
 /// <summary>Callers that need all leases do not hold up the writes, however many leases there are.</summary>
+[Category(Tier.Slow)]
 internal sealed class LeaseCopyTests
 {
     private const int Leases = 20_000;

@@ -12,6 +12,7 @@ namespace Loom.Store.Tests.Audit;
 internal sealed class AuditFeedTests : AuditFixture
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task Each_change_has_one_record_that_names_its_user_and_no_secret()
     {
         await using LoomStore store = await OpenAsync();

@@ -9,6 +9,7 @@ namespace Loom.Store.Tests.Audit;
 internal sealed class AuditOfAdministrationTests : AuditFixture
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_backup_and_a_change_of_members_name_their_user()
     {
         await using LoomStore store = await OpenAsync();

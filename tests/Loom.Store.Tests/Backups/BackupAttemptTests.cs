@@ -52,6 +52,7 @@ internal sealed class BackupAttemptTests : BackupFolderTest
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_storage_that_fails_reads_spoils_no_backup_and_gives_no_shorter_list()
     {
         await using LoomStore store = await OpenAsync(keep: 1);

@@ -282,6 +282,7 @@ internal sealed class CommandCodecTests
     // Any bytes at all, and real commands with bytes changed or cut: one exception type, no other, and no allocation
     // for lengths that are not there.
     [Test]
+    [Category(Tier.Slow)]
     public void Malformed_bytes_are_refused_without_any_other_exception()
     {
         Gen.Byte.Array[0, 200].Sample(bytes => Survives(bytes), iter: 20_000, threads: 1);

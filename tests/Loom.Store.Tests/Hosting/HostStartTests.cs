@@ -26,6 +26,7 @@ internal sealed class HostStartTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_second_host_on_a_directory_starts_and_is_ready_when_the_first_has_stopped()
     {
         await using LoomStore old = await LoomStore.OpenAsync(new LoomOptions { DataDirectory = root });

@@ -91,6 +91,7 @@ internal sealed class LeaderServiceTests
     /// Three members in three datacenters: the work goes where it belongs, and elsewhere when nobody is there.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Work_goes_to_the_datacenter_where_it_belongs()
     {
         string root = Directory.CreateTempSubdirectory("loom-leaders-").FullName;

@@ -76,6 +76,7 @@ internal sealed class StoreConfigurationTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_that_serves_nothing_is_an_error_or_if_wanted_an_empty_beginning()
     {
         LoomStore closed = ImmediateNode.OpenStore();
@@ -228,6 +229,7 @@ internal sealed class StoreConfigurationTests
     /// members; the cluster forms when its start is over.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_host_starts_before_its_cluster_has_formed_and_is_ready_when_its_keys_are_there()
     {
         string directory = Path.Combine(Path.GetTempPath(), Path.GetRandomFileName());

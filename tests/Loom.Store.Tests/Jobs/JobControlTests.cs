@@ -124,6 +124,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Thousands_of_delayed_jobs_are_one_write_cost_the_worker_nothing_and_can_be_purged()
     {
         await using RunningQueue queue = new();
@@ -172,6 +173,7 @@ internal sealed class JobControlTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_job_as_the_first_version_has_stored_it_still_runs()
     {
         await using RunningQueue queue = new();

@@ -19,6 +19,7 @@ internal sealed class JobFaultTests
     [TestCase(4, Category = Tier.Full)]
     [TestCase(5, Category = Tier.Full)]
     [TestCase(6, Category = Tier.Full)]
+    [Category(Tier.Slow)]
     public async Task Every_job_ends_and_each_of_its_writes_is_applied_once(int seed)
     {
         await using Storm storm = new(seed);

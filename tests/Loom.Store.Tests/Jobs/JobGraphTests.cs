@@ -128,6 +128,7 @@ internal sealed class JobGraphTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_wide_graph_is_enqueued_with_the_callers_data_and_begins_after_its_delay()
     {
         await using RunningQueue queue = new RunningQueue().Start(2);

@@ -13,6 +13,7 @@ namespace Loom.Store.Tests.Jobs;
 internal sealed class JobRunnerTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_waiter_misses_no_change_that_races_with_its_wait()
     {
         // Each round has one change, which races with the start of the wait. No later change or timer hides its loss.

@@ -62,6 +62,7 @@ internal sealed class JobSampleTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_host_runs_the_steps_of_a_graph_and_a_schedule_by_the_clock_of_a_test()
     {
         await using LoomTestStore test = new();

@@ -9,6 +9,7 @@ namespace Loom.Store.Tests.Jobs;
 internal sealed class JobScheduleTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_day_of_the_test_clock_fires_each_hour([Values] bool waitsForHandlers)
     {
         await using RunningQueue queue = new RunningQueue().Start(2, options =>

@@ -136,6 +136,7 @@ internal sealed class JobTakeoverTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_jobs_of_a_dead_datacenter_go_on_elsewhere_within_15_s_and_each_is_finished_once(
         [Values] bool itLeads
     )

@@ -250,6 +250,7 @@ internal sealed class LoomLockTests
     /// when the last confirmed renewal was sent.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_hold_whose_renewals_are_not_confirmed_is_lost_in_time()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -359,6 +360,7 @@ internal sealed class LoomLockTests
     /// What passes is tried again, a few times; what does not is the caller's, and nothing stays behind.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_change_of_leader_on_the_way_is_ridden_out_and_no_quorum_is_not_waited_for_for_ever()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -437,6 +439,7 @@ internal sealed class LoomLockTests
     /// deleted, history goes, proposals are refused or their responses are lost; the guarded key's whole history is read.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Writes_under_a_lock_are_in_the_order_of_its_holders([Values(1, 2, 3)] int seed)
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);

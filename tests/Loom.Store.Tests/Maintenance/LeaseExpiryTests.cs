@@ -12,6 +12,7 @@ internal sealed class LeaseExpiryTests
 {
     /// <summary>The clock of the tasks stands still once the first leases have ended, so no later look helps. The limit of requests is below the size of an entry.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Leases_that_are_due_together_end_in_one_look()
     {
         const int Leases = 5_000;

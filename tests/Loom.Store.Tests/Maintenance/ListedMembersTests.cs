@@ -70,6 +70,7 @@ internal sealed class ListedMembersTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_changed_address_is_told_with_the_one_that_counts()
     {
         await StartAllAsync("", Is.Null);

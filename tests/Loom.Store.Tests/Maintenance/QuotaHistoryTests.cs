@@ -24,6 +24,7 @@ internal sealed class QuotaHistoryTests
     // The case: one object of 100 KB, written 79 times and deleted under a quota of 8 MB. Kubernetes notes the revision
     // with a put before each compaction.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_client_that_writes_before_it_compacts_gets_out_of_a_full_store()
     {
         LookedAtTime time = new();
@@ -59,6 +60,7 @@ internal sealed class QuotaHistoryTests
 
     // Below the size from which the leader acts by itself: the put that would be refused waits for the room.
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_put_that_does_not_fit_drops_old_history_first()
     {
         LookedAtTime time = new();
@@ -98,6 +100,7 @@ internal sealed class QuotaHistoryTests
     [TestCase(0, true)]
     [TestCase(4, false)]
     [TestCase(4, true)]
+    [Category(Tier.Slow)]
     public async Task A_member_that_lags_behind_a_higher_quota_raises_no_alarm_and_drops_no_history(
         int ageMinutes,
         bool isAskedToPut

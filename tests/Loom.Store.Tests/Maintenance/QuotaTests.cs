@@ -98,6 +98,7 @@ internal sealed class QuotaTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_low_disk_refuses_puts_before_they_are_proposed_and_opens_again()
     {
         long free = 1L << 30;
@@ -122,6 +123,7 @@ internal sealed class QuotaTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task History_is_compacted_by_itself()
     {
         LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());

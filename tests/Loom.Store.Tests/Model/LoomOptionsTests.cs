@@ -18,6 +18,7 @@ internal sealed class LoomOptionsTests
     private static readonly OptionEntry[] Options = [.. StoreOptionTable.All.Select(row => row.Entry)];
 
     [Test]
+    [Category(Tier.Slow)]
     public void Properties_their_comments_and_their_checks_say_what_the_tables_say()
     {
         List<string> differences = OptionProperties.Differences<LoomOptions>(Options, options => options.Errors());

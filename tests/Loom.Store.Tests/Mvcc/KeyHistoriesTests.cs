@@ -14,6 +14,7 @@ internal sealed class KeyHistoriesTests
     private static readonly byte[] Hot = "hot"u8.ToArray();
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_long_history_answers_as_a_list() =>
         Gen.Select(Gen.Int[0, 5000], Gen.Int[0, 1000], Gen.Int[1, 3000])
             .Array[1, 8]
@@ -44,6 +45,7 @@ internal sealed class KeyHistoriesTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Overwrites_and_compactions_for_ever_take_the_same_memory()
     {
         KeyIndex index = new();

@@ -1,5 +1,6 @@
 using System.Text;
 using Loom.Store.Mvcc;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Mvcc;
@@ -21,6 +22,7 @@ public sealed class KeyIndexConcurrencyTests
     private long checks;
 
     [Test]
+    [Category(Tier.Slow)]
     public void Readers_see_whole_transactions_while_the_writer_updates_deletes_and_compacts()
     {
         bool stop = false;

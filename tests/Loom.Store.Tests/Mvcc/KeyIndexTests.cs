@@ -67,6 +67,7 @@ public sealed class KeyIndexTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_dead_key_leaves_the_index_and_its_storage_is_used_again()
     {
         KeyIndex index = new();
@@ -126,6 +127,7 @@ public sealed class KeyIndexTests
     /// Random writes, deletes, compactions in steps, reads at every readable revision, against the obvious model.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Every_answer_equals_the_model()
     {
         // Keys over a small alphabet with prefixes of each other, and many enough for three levels.

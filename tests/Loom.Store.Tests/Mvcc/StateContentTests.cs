@@ -19,12 +19,14 @@ internal sealed class StateContentTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_walk_and_the_sums_are_what_the_rule_says_however_far_it_is_trimmed() =>
         Operation
             .Array[1, 200]
             .Sample(operations => new Twin().Run(operations), iter: TestRun.Samples(100), threads: 1);
 
     [Test]
+    [Category(Tier.Slow)]
     public void An_index_that_was_loaded_goes_on_as_the_one_it_came_from() =>
         Gen.Select(Operation.Array[1, 150], Operation.Array[1, 150])
             .Sample(

@@ -6,6 +6,7 @@ using FirstTasks = global::Newcomer.FirstTasks;
 namespace Loom.Store.Tests.Newcomer;
 
 /// <summary>Runs a newcomer's ten tasks against a store on disk, and the unknown outcome against a cluster that is cut.</summary>
+[Category(Tier.Slow)]
 internal sealed class FirstTasksTests
 {
     private string directory = null!;

@@ -9,6 +9,7 @@ internal sealed class LoomIndexTests
 {
     /// <summary>Random writes of three processes. The history is then checked at every revision.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task Indexes_agree_with_the_records_at_every_revision()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

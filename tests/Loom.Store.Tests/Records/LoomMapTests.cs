@@ -26,6 +26,7 @@ internal sealed class LoomMapTests
     ];
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Keys_come_back_as_they_were_and_in_their_order()
     {
         Random random = new(1);

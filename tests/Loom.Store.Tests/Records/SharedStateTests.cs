@@ -10,6 +10,7 @@ internal sealed class SharedStateTests
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Views_of_one_user_share_leases_and_ids([Values] bool usesAuth)
     {
         await using LoomStore store = ImmediateNode.OpenStore();
@@ -31,6 +32,7 @@ internal sealed class SharedStateTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_user_gets_nothing_that_other_rights_have_reserved()
     {
         await using LoomStore store = ImmediateNode.OpenStore();

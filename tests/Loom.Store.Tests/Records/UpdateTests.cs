@@ -10,6 +10,7 @@ internal sealed class UpdateTests
 {
     /// <summary>On a real node, where a write takes long enough for callers to meet. The log counts the attempts.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_thousand_increments_of_one_key_by_a_hundred_callers_take_at_most_1100_transactions()
     {
         string directory = Directory.CreateTempSubdirectory("loom-typed-").FullName;

@@ -38,6 +38,7 @@ internal sealed class DuplicateKeysTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void It_answers_as_the_plain_rule()
     {
         int with = 0,

@@ -6,6 +6,7 @@ using Loom.Store.Mvcc;
 using Loom.Store.Reads;
 using Loom.Store.State;
 using Loom.Testing.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Rules;
@@ -107,6 +108,7 @@ internal sealed class ModelTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_machine_answers_as_a_plain_model_at_every_revision() =>
         Gen.Select(Any.Array[1, 60], Gen.Int[1, 9], Range.Array[6])
             .Sample((commands, batch, ranges) => Check(commands, batch, ranges), iter: 80, threads: 1);

@@ -201,6 +201,7 @@ internal sealed class RangeRuleTests
     // A caller who may read can ask for everything, many times at once. What such a call takes before it has its turn
     // must not grow with the state.
     [Test]
+    [Category(Tier.Slow)]
     public void A_refused_answer_has_taken_no_memory(
         [Values] bool isKeysOnly,
         [Values(SortTarget.Key, SortTarget.Mod)] SortTarget target

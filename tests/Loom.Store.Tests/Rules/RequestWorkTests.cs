@@ -14,6 +14,7 @@ internal sealed class RequestWorkTests
     private static readonly KeyRange Big = KeyRange.Prefix("big/");
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task More_than_64_MiB_of_values_are_not_read_in_apply()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out ImmediateNode node);
@@ -157,6 +158,7 @@ internal sealed class RequestWorkTests
 
     // Which lease a key has stands in its record alone.
     [Test]
+    [Category(Tier.Slow)]
     public async Task Keys_with_leases_are_read_for_their_keys()
     {
         await using LoomStore store = ImmediateNode.OpenStore(out _);
@@ -178,6 +180,7 @@ internal sealed class RequestWorkTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void One_delete_of_any_size_is_free_and_beside_it_a_million_keys()
     {
         KeyIndex index = new();

@@ -21,6 +21,7 @@ public sealed class ChangeSettingTests
     public void DeleteDirectory() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_lower_quota_refuses_puts_as_the_dry_run_says_and_a_higher_one_takes_them_again()
     {
         await using LoomStore store = await OpenAsync();
@@ -43,6 +44,7 @@ public sealed class ChangeSettingTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_shorter_history_compacts_what_the_dry_run_names()
     {
         await using LoomStore store = await OpenAsync();
@@ -108,6 +110,7 @@ public sealed class ChangeSettingTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_change_through_any_member_reaches_all_and_settles_what_their_options_left_open()
     {
         await using ThreeMembers cluster = await ThreeMembers.StartAsync(root, options =>

@@ -7,6 +7,7 @@ namespace Loom.Store.Tests.Settings;
 
 /// <summary>E13: the options of the members give the settings of a cluster their first values.</summary>
 [TestFixture]
+[Category(Tier.Slow)]
 public sealed class FirstSettingsTests
 {
     private string root = "";

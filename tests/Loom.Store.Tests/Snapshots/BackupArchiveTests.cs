@@ -37,6 +37,7 @@ internal sealed class BackupArchiveTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Every_flipped_bit_is_found()
     {
         byte[] archive = await SmallAsync();

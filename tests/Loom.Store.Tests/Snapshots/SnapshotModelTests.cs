@@ -31,6 +31,7 @@ internal sealed class SnapshotModelTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_machine_that_installs_a_state_goes_on_as_the_one_that_gave_it() =>
         Plans.Sample(plan => Run(plan), iter: TestRun.Samples(400), threads: 1);
 

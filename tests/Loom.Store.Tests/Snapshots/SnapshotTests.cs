@@ -8,6 +8,7 @@ using Loom.Store.Snapshots;
 using Loom.Store.State;
 using Loom.Store.Watch;
 using Loom.Testing.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Snapshots;
@@ -24,6 +25,7 @@ internal sealed class SnapshotTests
     /// on.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Every_flipped_bit_of_a_small_state_is_refused()
     {
         using LoomStateMachine source = Small();
@@ -294,6 +296,7 @@ internal sealed class SnapshotTests
     /// them.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Readers_go_on_while_the_state_is_replaced_under_them()
     {
         using LoomStateMachine source = Open();

@@ -42,6 +42,7 @@ internal sealed class AuthRestartTests
     /// for its user still; the one of before the checkpoint may be forgotten, and is not another's.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_that_died_has_its_users_again()
     {
         LoomOptions options = One("live");
@@ -103,6 +104,7 @@ internal sealed class AuthRestartTests
     /// another is asked for at once.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task All_members_know_a_token_at_once_and_what_was_taken_away_is_gone_on_all()
     {
         LoomStore[] stores = await OpenThreeAsync(TimeSpan.FromMinutes(5));

@@ -1,4 +1,5 @@
 using Loom.Store.Tests.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.State;
@@ -34,6 +35,7 @@ internal sealed class LeaseRestartTests
     /// A checkpoint in the middle, entries above it that move keys from lease to lease, and no orderly end.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_store_that_died_has_its_leases_again()
     {
         LoomOptions options = new() { DataDirectory = Path.Combine(root, "live"), SnapshotCount = 6 };

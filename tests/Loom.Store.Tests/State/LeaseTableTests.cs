@@ -1,5 +1,6 @@
 using Loom.Raft;
 using Loom.Store.State;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.State;
@@ -26,6 +27,7 @@ internal sealed class LeaseTableTests
     /// Goal: no user takes all leases, however many try. Method: one takes what he gets, then another.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_user_may_have_no_more_leases_than_are_free()
     {
         LeaseTable table = new();

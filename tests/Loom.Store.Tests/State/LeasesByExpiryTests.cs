@@ -11,6 +11,7 @@ internal sealed class LeasesByExpiryTests
     /// at random, mostly as in a cluster: the one due next is renewed, and then is the last one.
     /// </summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Pages_hold_what_a_sorted_set_holds_and_copies_stay_as_they_were()
     {
         for (int seed = 1; seed <= TestRun.Samples(20); seed++)

@@ -35,6 +35,7 @@ internal sealed class PermissionRangesTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_range_is_permitted_when_all_its_keys_are() =>
         Gen.Select(AnyPermission.Array[0, 5], AnyRange)
             .Sample(

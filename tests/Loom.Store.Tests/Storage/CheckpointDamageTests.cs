@@ -57,6 +57,7 @@ internal sealed class CheckpointDamageTests
     // Goal: no flipped bit of a record file ends the process or changes a response. Method: the scan checks each; what
     // it lets pass is opened with FASTER and must answer as before.
     [Test]
+    [Category(Tier.Slow)]
     public void Every_flipped_bit_of_a_record_file_is_found_or_changes_nothing()
     {
         (CheckpointFiles files, long index, List<string> responses) = Specimen(6);
@@ -101,6 +102,7 @@ internal sealed class CheckpointDamageTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Zeroed_sectors_missing_ends_and_swapped_files_are_found()
     {
         (CheckpointFiles files, long index, List<string> responses) = Specimen(60_000);

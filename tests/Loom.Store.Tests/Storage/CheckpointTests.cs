@@ -1,6 +1,7 @@
 using System.Globalization;
 using Loom.Raft;
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
@@ -21,6 +22,7 @@ internal sealed class CheckpointTests
     // Goal: the rebuilt index answers like the one that was never closed. Method: puts, deletes and compactions over
     // 600 keys, most records on the disk.
     [Test]
+    [Category(Tier.Slow)]
     public void A_state_that_was_closed_at_a_checkpoint_answers_as_before()
     {
         using CheckpointDirectory unbroken = new(Path.Combine(root, "unbroken"));
@@ -44,6 +46,7 @@ internal sealed class CheckpointTests
     // Goal: whatever came after the checkpoint is forgotten, its bytes in the files too. Method: the process "dies"
     // with more applied; the replay goes another way (other values).
     [Test]
+    [Category(Tier.Slow)]
     public void What_was_applied_after_the_checkpoint_is_replayed()
     {
         using (CheckpointDirectory first = new(Live))
@@ -168,6 +171,7 @@ internal sealed class CheckpointTests
     // Goal: a crash between any two steps of writing a checkpoint leaves the one before or the new one. Method: each
     // step in turn throws, the directory is copied there.
     [Test]
+    [Category(Tier.Slow)]
     public void A_crash_at_any_step_of_a_checkpoint_leaves_a_whole_one()
     {
         using CheckpointDirectory live = new(Live);

@@ -1,9 +1,11 @@
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
 /// <summary>A member that is alone has no second copy. No call may stop it for good over one damaged record.</summary>
+[Category(Tier.Slow)]
 internal sealed class DamagedRecordTests
 {
     private static readonly byte[] Key = "damaged"u8.ToArray();

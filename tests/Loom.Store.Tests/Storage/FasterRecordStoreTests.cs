@@ -25,6 +25,7 @@ public sealed class FasterRecordStoreTests
     public void TearDown() => Directory.Delete(directory, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public void What_was_appended_is_read_back_hot_and_cold_by_one_and_by_many()
     {
         using FasterRecordStore store = FasterRecordStore.Open(directory, Small);
@@ -260,6 +261,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void Closing_waits_for_readers_and_turns_later_ones_away()
     {
         List<Exception> faults = [];
@@ -331,6 +333,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_reader_that_the_disk_holds_up_keeps_the_memory_that_it_reads()
     {
         FasterRecordStore store = OpenWithColdRecords(null);
@@ -354,6 +357,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_applier_waits_for_no_reader()
     {
         using FasterRecordStore store = OpenWithColdRecords(null);
@@ -413,6 +417,7 @@ public sealed class FasterRecordStoreTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void The_largest_request_fits_and_a_larger_record_is_refused()
     {
         using FasterRecordStore store = FasterRecordStore.Open(directory, Small);

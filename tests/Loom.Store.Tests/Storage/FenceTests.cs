@@ -1,4 +1,5 @@
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
@@ -90,6 +91,7 @@ internal sealed class FenceTests
 
     // Readers used to stay inside of FASTER, where they held up the checkpoint and with it every write.
     [Test]
+    [Category(Tier.Slow)]
     public void A_reader_that_waits_for_the_disk_holds_up_no_checkpoint()
     {
         using CheckpointDirectory live = new(root);

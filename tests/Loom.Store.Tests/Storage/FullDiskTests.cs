@@ -144,6 +144,7 @@ internal sealed class FullDiskTests
 
     /// <summary>Of damaged files it is not kept: the blocks under them may be what is damaged.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void The_space_of_damaged_records_is_given_up()
     {
         string live = Path.Combine(root, "live");
@@ -206,6 +207,7 @@ internal sealed class FullDiskTests
 
     /// <summary>What was not reserved (a delete of millions) waits in the device; nothing is lost by it.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void A_write_that_finds_no_space_waits_for_it()
     {
         RecordStoreOptions options = new()
@@ -239,6 +241,7 @@ internal sealed class FullDiskTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_checkpoint_without_space_leaves_everything_as_it_was_and_the_next_one_holds_it()
     {
         string live = Path.Combine(root, "live");

@@ -2,11 +2,13 @@ using Loom.Raft;
 using Loom.Store.Commands;
 using Loom.Store.Mvcc;
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
 /// <summary>A start reads hints in the place of old record files. No damage may go unseen for that (decision 0005).</summary>
+[Category(Tier.Slow)]
 internal sealed class HintTests
 {
     private const int Keys = 400;

@@ -8,6 +8,7 @@ using NUnit.Framework;
 namespace Loom.Store.Tests.Storage;
 
 /// <summary>S3 on the disk: a state that is installed beside the present one, and a crash at any time of it.</summary>
+[Category(Tier.Slow)]
 internal sealed class InstallationTests
 {
     private string root = "";
@@ -282,7 +283,6 @@ internal sealed class InstallationTests
     [TestCase("complete", 8_000, 8_000)]
     [TestCase("adopted", 8_000, 8_000)]
     [TestCase("switched", 8_000, 8_000)]
-    [Category(Tier.Slow)]
     public void A_crash_during_an_installation_leaves_the_state_that_the_log_goes_on_from(
         string moment,
         long logBase,

@@ -1,9 +1,11 @@
 using Loom.Store.Mvcc;
 using Loom.Store.Storage;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
 
+[Category(Tier.Slow)]
 public sealed class RecordAddressesTests
 {
     [TestCase(1, 0)]

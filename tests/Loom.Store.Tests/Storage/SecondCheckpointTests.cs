@@ -1,3 +1,4 @@
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Storage;
@@ -14,6 +15,7 @@ internal sealed class SecondCheckpointTests
     public void TearDown() => Directory.Delete(root, recursive: true);
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_crash_at_any_step_of_a_second_checkpoint_at_one_entry_leaves_a_whole_one()
     {
         string live = Path.Combine(root, "live");

@@ -8,6 +8,7 @@ namespace Loom.Store.Tests.Storage;
 /// A process that dies, or closes, while space is given back: the next one finds everything, no deleted key comes back,
 /// and the work goes on.
 /// </summary>
+[Category(Tier.Slow)]
 internal sealed class SpaceReclaimRestartTests
 {
     private readonly Lock checkpointing = new();
@@ -24,7 +25,6 @@ internal sealed class SpaceReclaimRestartTests
     // time, also twice at one entry, and a copy of the directory at each of them, opened and compared with a machine
     // that was never interrupted.
     [Test]
-    [Category(Tier.Slow)]
     public void A_restart_at_any_checkpoint_finds_the_state_however_far_space_was_given_back()
     {
         const long Much = 16 << 20;

@@ -12,6 +12,7 @@ namespace Loom.Store.Tests.Storage;
 /// Disk space comes back by itself after compaction, while readers read and the applier applies, and a restart at any
 /// time finds everything.
 /// </summary>
+[Category(Tier.Slow)]
 internal sealed class SpaceReclaimTests
 {
     private string root = "";
@@ -23,7 +24,6 @@ internal sealed class SpaceReclaimTests
     public void TearDown() => Directory.Delete(root, recursive: true);
 
     [Test]
-    [Category(Tier.Slow)]
     public void After_nine_tenths_are_compacted_the_files_are_at_most_half_as_large_again_as_what_is_live()
     {
         const int Keys = 15_000,

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Loom.Raft;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Values;
@@ -27,6 +28,7 @@ internal sealed class PublicValueTests
 
     /// <summary>ASP.NET Core writes names in camel case.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public void Is_read_back_with_the_settings_of_the_web()
     {
         foreach (Type type in Types)

@@ -44,6 +44,7 @@ internal sealed class RevisionWaitersTests
 
     /// <summary>The facade gives the place back however a wait ends: by its time, its token, or the revision.</summary>
     [Test]
+    [Category(Tier.Slow)]
     public async Task A_read_that_times_out_or_is_cancelled_leaves_no_waiter()
     {
         using LoomStateMachine machine = new(new KeyIndex(), new MemoryRecordStore());

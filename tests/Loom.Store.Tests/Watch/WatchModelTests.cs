@@ -37,6 +37,7 @@ internal sealed class WatchModelTests
     );
 
     [Test]
+    [Category(Tier.Slow)]
     public void Every_watch_delivers_the_history_of_its_range() =>
         Plans.Sample(plan => new Run(plan).All(), iter: TestRun.Samples(3000), threads: 1);
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Store.Tests.Watch;
@@ -7,6 +8,7 @@ namespace Loom.Store.Tests.Watch;
 /// <summary>
 /// Watches over records that are on the disk, most of them cold, after a restart, beside writes and compaction.
 /// </summary>
+[Category(Tier.Slow)]
 internal sealed class WatchOnDiskTests
 {
     private const int Keys = 40;

@@ -12,6 +12,7 @@ namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 internal sealed class GatewayTranscriptTests
 {
     [Test]
+    [Category(Tier.Slow)]
     public async Task The_gateway_answers_as_recorded_from_etcd()
     {
         await using ServedNode node = await ServedNode.StartAsync();

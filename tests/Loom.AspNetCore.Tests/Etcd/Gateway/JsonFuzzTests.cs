@@ -5,6 +5,7 @@ using System.Text.Json;
 using Google.Protobuf.Reflection;
 using Loom.AspNetCore.Etcd;
 using Loom.AspNetCore.Etcd.Gateway;
+using Loom.TestSupport;
 
 namespace Loom.AspNetCore.Tests.Etcd.Gateway;
 
@@ -62,6 +63,7 @@ internal sealed class JsonFuzzTests
     ];
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Any_body_is_read_or_refused()
     {
         Random random = new(20_261_130);

@@ -19,6 +19,7 @@ internal sealed class JsonGatewayTests
     private const string Watch = """{"create_request":{"key":"YQ=="}}""";
 
     [Test]
+    [Category(Tier.Slow)]
     public async Task Every_route_reaches_a_method_or_says_unimplemented()
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -17,6 +17,7 @@ namespace Loom.AspNetCore.Tests.Etcd.Tokens;
 /// Tokens of <c>--auth-token jwt</c>: every method, what ends one, those of a real etcd, and three members.
 /// </summary>
 [TestFixture]
+[Category(Tier.Slow)]
 internal sealed class SignedTokensTests
 {
     private const string Password = "secret";
@@ -50,7 +51,6 @@ internal sealed class SignedTokensTests
     public static IEnumerable<string> Methods => TokenKey.Methods;
 
     [TestCaseSource(nameof(Methods))]
-    [Category(Tier.Slow)]
     public void A_token_is_good_for_who_has_the_key_and_for_its_time(string method)
     {
         string file =

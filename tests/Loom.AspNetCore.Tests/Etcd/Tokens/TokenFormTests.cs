@@ -127,6 +127,7 @@ internal sealed class TokenFormTests
     }
 
     [Test]
+    [Category(Tier.Slow)]
     public void A_certificate_checks_tokens_from_many_threads()
     {
         using RSA rsa = RSA.Create(2048);
