@@ -16,12 +16,7 @@ internal static class RangeBatch
     {
         if (queries is [{ } only])
         {
-            return
-            [
-                store is ILoomLocalStore local && consistency.IsLocal
-                    ? local.Range(only)
-                    : await store.RangeAsync(only, consistency, ct).ConfigureAwait(false),
-            ];
+            return [await store.RangeAsync(only, consistency, ct).ConfigureAwait(false)];
         }
 
         if (queries.Length == 0)

@@ -9,7 +9,7 @@ namespace Loom.Store;
 /// writes. Each is noted for the commit (X1, X2). While the function runs, <see cref="Current"/> follows its awaits,
 /// so that a store can send its plain reads here. Safe from any thread.
 /// </summary>
-/// <remarks>On a local store every method completes before it returns. Through a client none blocks a thread.</remarks>
+/// <remarks>On a local store, <see cref="PlanAsync"/> and <see cref="RangeNow"/> read before they return. No other method blocks a thread.</remarks>
 internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
 {
     private static readonly AsyncLocal<TransactionReads?> Running = new();
@@ -108,7 +108,8 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     {
         lock (Gate)
         {
-            ReadPosition at = Begin(store);
+            // A synchronous read may follow, and must not find this write unknown.
+            ReadPosition at = Begin(store) with { IsSynchronous = store is ILoomLocalStore };
             Writes.Add(Unplanned);
             ValueTask<T> filling = FillAsync(at, plan);
             if (filling.IsCompletedSuccessfully)
@@ -127,7 +128,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     {
         lock (Gate)
         {
-            ValueTask<RangeResult> read = RangeAsync(source, query);
+            ValueTask<RangeResult> read = RangeAsync(source, query, Begin(source) with { IsSynchronous = true });
 #pragma warning disable RS0030 // It has completed.
             return read.IsCompleted ? read.Result : throw new UnreachableException("A local read waits.");
 #pragma warning restore RS0030
@@ -143,14 +144,14 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         await WaitForWritesAsync(at).ConfigureAwait(false);
         if (query.Revision.Number > 0 && Revision == 0)
         {
-            await FetchPinnedAsync(source, [new(KeyRange.Single(query.Range.Start)) { CountOnly = true }])
+            await FetchPinnedAsync(source, [new(KeyRange.Single(query.Range.Start)) { CountOnly = true }], at)
                 .ConfigureAwait(false);
         }
 
         // History cannot change, so it needs no condition.
         return query.Revision.Number > Revision ? throw TransactionErrors.Unprotected("a read of a later revision")
             : query.Revision.Number > 0 && query.Revision.Number < Revision
-                ? (await FetchAsync(source, [query]).ConfigureAwait(false))[0]
+                ? (await FetchAsync(source, [query], at).ConfigureAwait(false))[0]
             : IsInKeyOrder(query) ? (await ReadAsync(source, [query], at).ConfigureAwait(false))[0]
             : throw TransactionErrors.Unprotected("a read that is filtered by revision or not sorted by key");
     }
@@ -285,7 +286,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
             }
         }
 
-        results ??= await FetchPinnedAsync(source, fetches).ConfigureAwait(false);
+        results ??= await FetchPinnedAsync(source, fetches, at).ConfigureAwait(false);
         for (int i = 0; i < results.Length; i++)
         {
             Protect(merges[i].Seen(results[i]), results[i]);
@@ -314,7 +315,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
     }
 
     /// <summary>Of first reads that run side by side, one sets the revision. The others read again at that one.</summary>
-    private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries)
+    private async ValueTask<RangeResult[]> FetchPinnedAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         try
         {
@@ -332,7 +333,7 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
                             };
                 }
 
-                RangeResult[] stored = await FetchAsync(source, queries).ConfigureAwait(false);
+                RangeResult[] stored = await FetchAsync(source, queries, at).ConfigureAwait(false);
                 if (
                     pinned != 0
                     || stored is not [{ Revision.Number: var read }, ..]
@@ -351,10 +352,12 @@ internal sealed class TransactionReads(ILoomStore store, CancellationToken ct)
         }
     }
 
-    private async ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries)
+    private async ValueTask<RangeResult[]> FetchAsync(ILoomStore source, RangeQuery[] queries, ReadPosition at)
     {
         // The store must not send this read back here, even if a decorator makes it later and on another thread.
         Enter(null);
-        return await RangeBatch.ReadAsync(source, queries, ReadConsistency.Local, ct).ConfigureAwait(false);
+        return at.IsSynchronous
+            ? Array.ConvertAll(queries, ((ILoomLocalStore)source).Range)
+            : await RangeBatch.ReadAsync(source, queries, ReadConsistency.Local, ct).ConfigureAwait(false);
     }
 }

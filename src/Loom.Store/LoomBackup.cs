@@ -154,7 +154,14 @@ public static partial class LoomBackup
     {
         ArgumentNullException.ThrowIfNull(source);
         ArgumentNullException.ThrowIfNull(destination);
-        return Task.Run(() => BackupCopy.Run(source, destination, keys, cancellationToken), cancellationToken);
+
+        // The copy waits for its source, which may be the network. So it has a thread of its own.
+        return Task.Factory.StartNew(
+            () => BackupCopy.Run(source, destination, keys, cancellationToken),
+            cancellationToken,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
     }
 
     internal static LoomBackupReport Verify(

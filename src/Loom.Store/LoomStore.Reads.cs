@@ -49,13 +49,17 @@ public sealed partial class LoomStore
     {
         if (TransactionReads.Current is not null)
         {
-            return Get(key);
+            RangeResult read = await RangeAsync(KeyRange.Single(key), consistency, cancellationToken)
+                .ConfigureAwait(false);
+            return read.Pairs is [{ } pair] ? pair : null;
         }
 
         await Access
             .WaitAsync(consistency, new ReadScope(KeyRange.Single(key)), cancellationToken)
             .ConfigureAwait(false);
-        return Get(key);
+        return await ColdReads
+            .RunAsync((Store: this, Key: key), static get => get.Store.Get(get.Key), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -91,13 +95,15 @@ public sealed partial class LoomStore
         ThrowIf(OperationChecks.Check(query));
         if (TransactionReads.Current is { } transaction)
         {
-            return transaction.RangeNow(this, query);
+            return await transaction.RangeAsync(this, query).ConfigureAwait(false);
         }
 
         await Access
             .WaitAsync(consistency, ReadScope.Of(query, Replica.Machine.Revision), cancellationToken)
             .ConfigureAwait(false);
-        return Range(query);
+        return await ColdReads
+            .RunAsync((Store: this, Query: query), static range => range.Store.Range(range.Query), cancellationToken)
+            .ConfigureAwait(false);
     }
 
     /// <inheritdoc/>

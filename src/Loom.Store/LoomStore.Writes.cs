@@ -83,15 +83,9 @@ public sealed partial class LoomStore
                     cancellationToken
                 )
                 .ConfigureAwait(false);
-            return Read(
-                transaction,
-                static (access, auth, transaction) => access.RequireRead(auth, transaction),
-                static (reads, transaction) =>
-                    reads.Transact(transaction, out TransactionResult? result) is var refusal && refusal == 0
-                        ? result!
-                        : throw Refusals.ToException(refusal),
-                static result => result.Revision
-            );
+            return await ColdReads
+                .RunAsync((Store: this, Reads: transaction), static all => all.Store.Read(all.Reads), cancellationToken)
+                .ConfigureAwait(false);
         }
 
         TransactionReads.ThrowIfInside(this);
@@ -106,4 +100,15 @@ public sealed partial class LoomStore
                 Deduplicated = true,
             };
     }
+
+    private TransactionResult Read(Transaction transaction) =>
+        Read(
+            transaction,
+            static (access, auth, transaction) => access.RequireRead(auth, transaction),
+            static (reads, transaction) =>
+                reads.Transact(transaction, out TransactionResult? result) is var refusal && refusal == 0
+                    ? result!
+                    : throw Refusals.ToException(refusal),
+            static result => result.Revision
+        );
 }

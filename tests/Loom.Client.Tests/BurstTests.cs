@@ -79,6 +79,22 @@ internal sealed class BurstTests
 
     [Test]
     [Category(Tier.Slow)]
+    public async Task An_index_that_was_never_built_is_checked_with_few_requests()
+    {
+        TestServer server = SharedCluster.Follower;
+        await using LoomClient client = server.Connect();
+        await client.Map<int, int>(name + "/late").PutAsync(0, 0);
+        LoomMap<int, int> map = client.Map<int, int>(name + "/late");
+        LoomIndex<string, int, int> positive = map.AddIndex<string>("positive", value => value > 0 ? "yes" : null!);
+        await Task.WhenAll(Enumerable.Range(1, 200).Select(key => map.PutAsync(key, key).AsTask()));
+
+        int before = server.Calls;
+        Assert.That((await positive.All().PageAsync(50)).Records, Has.Count.EqualTo(50));
+        Assert.That(server.Calls - before, Is.InRange(3, 10));
+    }
+
+    [Test]
+    [Category(Tier.Slow)]
     public async Task A_page_is_whole_also_if_the_server_takes_few_operations_in_a_request()
     {
         await using TestServer server = await new TestServer("Loom:MaxTransactionOperations=16").StartAsync();

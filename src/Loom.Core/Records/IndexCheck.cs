@@ -4,6 +4,7 @@ namespace Loom.Store.Records;
 internal static class IndexCheck
 {
     private const int FirstStep = 256;
+    private const int AtOnce = 64;
 
     /// <exception cref="LoomException">IndexNotBuilt. OutdatedMap: the stored index has another type.</exception>
     public static async ValueTask RequireAsync<TKey, TValue>(
@@ -38,13 +39,26 @@ internal static class IndexCheck
     {
         long count = 0;
         RangeQuery records = new(KeyText.Prefix(map.RecordPrefix)) { Revision = at, Limit = FirstStep };
-        await foreach (KeyValue record in Scan.PairsAsync(reader, records, ct).ConfigureAwait(false))
+
+        // Through a client, the entries of many records share one request.
+        await foreach (KeyValue[] some in Scan.PairsAsync(reader, records, ct).Chunk(AtOnce).ConfigureAwait(false))
         {
             ct.ThrowIfCancellationRequested();
-            string id = map.IdOf(record);
-            string[] entries = index.EntriesOfStored(id, map.ReadValue(id, record));
-            KeyValue?[] found = await reader.GetManyAsync(entries.Select(KeyText.Bytes), at, ct).ConfigureAwait(false);
-            if (!Array.TrueForAll(found, entry => entry is not null && KeyText.Of(entry.Value) == id))
+            (string Id, byte[] Key)[] entries =
+            [
+                .. from record in some
+                let id = map.IdOf(record)
+                from entry in index.EntriesOfStored(id, map.ReadValue(id, record))
+                select (id, KeyText.Bytes(entry)),
+            ];
+            KeyValue?[] found = await reader
+                .GetManyAsync(entries.Select(entry => entry.Key), at, ct)
+                .ConfigureAwait(false);
+            if (
+                !found
+                    .Select(pair => pair is null ? null : KeyText.Of(pair.Value))
+                    .SequenceEqual(entries.Select(entry => entry.Id))
+            )
             {
                 return false;
             }

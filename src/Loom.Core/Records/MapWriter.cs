@@ -49,8 +49,11 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         await (Loop with { Key = map.RecordPrefix + id }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
         return next;
 
-        async ValueTask UpdateInAsync(TransactionBuilder t) =>
-            next = await t.UpdateAsync(map, id, update).ConfigureAwait(false);
+        async ValueTask UpdateInAsync(TransactionBuilder t)
+        {
+            (Operation write, next) = await Updates.OfRecordAsync(t.Reader, map, id, update).ConfigureAwait(false);
+            t.Add(write);
+        }
     }
 
     public ValueTask<bool> DeleteAsync(string id, CancellationToken ct) =>

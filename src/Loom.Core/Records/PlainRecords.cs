@@ -130,8 +130,13 @@ internal static class PlainRecords
         await (writer.Loop with { Key = key }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
         return next;
 
-        async ValueTask UpdateInAsync(TransactionBuilder t) =>
-            next = await t.UpdateAsync(key, update, serializer).ConfigureAwait(false);
+        async ValueTask UpdateInAsync(TransactionBuilder t)
+        {
+            (Operation write, next) = await Updates
+                .OfKeyAsync(t.Reader, KeyText.Bytes(key), update, serializer)
+                .ConfigureAwait(false);
+            t.Add(write);
+        }
     }
 
     public static ValueTask<long> AddAsync(Writer writer, string key, long amount, CancellationToken ct) =>

@@ -129,17 +129,7 @@ public sealed partial class TransactionBuilder
     {
         ArgumentNullException.ThrowIfNull(update);
         byte[] bytes = KeyText.Bytes(key);
-        return Reads.PlanAsync<T?>(async at =>
-        {
-            KeyValue? old = await (Reader with { At = at }).GetAsync(bytes).ConfigureAwait(false);
-            T? value = update(old is null ? default : serializer.Read(key, old.Value));
-
-            // The put keeps the lease without naming it. To name it, a user needs rights to all keys that share it.
-            Operation write = value is null
-                ? new DeleteOperation(KeyRange.Single(bytes))
-                : new PutOperation(bytes, serializer.Write(value)) { IgnoreLease = old is { Lease: not 0 } };
-            return (write, value);
-        });
+        return Reads.PlanAsync(at => Updates.OfKeyAsync(Reader with { At = at }, bytes, update, serializer));
     }
 
     internal ValueTask<TValue?> UpdateAsync<TKey, TValue>(
@@ -149,17 +139,7 @@ public sealed partial class TransactionBuilder
     )
     {
         ArgumentNullException.ThrowIfNull(update);
-        return Reads.PlanAsync<TValue?>(async at =>
-        {
-            SeenRecord<TKey, TValue> seen = await SeenRecord
-                .ReadAsync(map, Reader with { At = at }, id)
-                .ConfigureAwait(false);
-            TValue? next = update(seen.Value);
-            return (
-                await seen.ReplaceAsync(next is null ? null : map.Prepare(id, next), seen.Lease).ConfigureAwait(false),
-                next
-            );
-        });
+        return Reads.PlanAsync(at => Updates.OfRecordAsync(Reader with { At = at }, map, id, update));
     }
 
     private TransactionBuilder Write<TKey, TValue>(MapLayout<TKey, TValue> map, string id, NewRecord? next, long lease)

@@ -17,20 +17,18 @@ internal static class DemoCommand
             Least = TimeSpan.FromSeconds(MinSeconds),
             Most = TimeSpan.FromDays(1),
         };
-        Option<double?> seconds = new("--seconds") { Hidden = true };
         Option<string?> wan = new("--wan")
         {
             HelpName = "EW,WS,ES",
             Description = "round trips between east-west, west-south, east-south, e.g. 20ms,40ms,80ms",
         };
         Option<bool> keep = new("--keep") { Description = "leave the cluster running after the audit" };
-        Option<bool> json = new("--json") { Hidden = true };
         Option<int> basePort = new("--base-port") { Description = "first of twelve consecutive ports" };
         Command command = new(
             "demo",
             "Start three datacenters, run traffic, kill one, and audit that nothing was lost"
         );
-        command.AddOptions(length, seconds, wan, keep, json, basePort);
+        command.AddOptions(length, wan, keep, basePort);
         command.SetAction(
             async (parsed, _) =>
             {
@@ -38,10 +36,10 @@ internal static class DemoCommand
                 {
                     DemoOptions options = new()
                     {
-                        Seconds = parsed.GetValue(seconds) ?? length.Read(parsed).TotalSeconds,
+                        Seconds = length.Read(parsed).TotalSeconds,
                         Wan = RoundTrips(parsed.GetValue(wan)),
                         Keep = parsed.GetValue(keep),
-                        Json = parsed.GetValue(json) || parsed.GetValue<string?>("--output") is "json" or "jsonl",
+                        Json = parsed.GetValue<string?>("--output") is "json" or "jsonl",
                         BasePort = parsed.GetValue(basePort),
                     };
                     Check(options);
@@ -59,14 +57,6 @@ internal static class DemoCommand
 
     private static void Check(DemoOptions options)
     {
-        if (!(options.Seconds is >= MinSeconds and <= 86_400))
-        {
-            throw CommandException.Usage(
-                "--seconds is out of range: a datacenter could not die and come back",
-                "write --for 10s or more, up to 1d"
-            );
-        }
-
         if (options.BasePort is < 0 or > 65_535 - 12)
         {
             throw CommandException.Usage(

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Microsoft.Win32.SafeHandles;
 
 namespace Loom.Store.Storage;
@@ -20,6 +21,9 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     private const int BusyTimeoutSeconds = 60;
 
     private readonly RecordThreads threads = new("loom-records-read", 16, errors);
+
+    // They wait for those threads in place of asynchronous callers (ColdReads). Each such caller has one place in the queue.
+    private readonly RecordThreads waiters = new("loom-records-wait", 16, errors);
     private long ended;
 
     // Follows the longest of the last records, so that one read is mostly enough. Threads may overwrite each other's.
@@ -36,6 +40,7 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     /// <exception cref="ObjectDisposedException">The store is closed.</exception>
     public Task<FoundRecord> Begin(long address)
     {
+        ColdReads.ThrowIfAsynchronous(PostWaiter);
         TaskCompletionSource<FoundRecord> done = new();
         threads.Post(() =>
         {
@@ -78,7 +83,25 @@ internal sealed class DiskReads(RecordFiles files, int pageBytes, int segmentByt
     }
 
     /// <summary>Finishes what was asked for. False: a thread hangs in the disk.</summary>
-    public bool Stop(long untilTicks) => threads.Stop(untilTicks);
+    public bool Stop(long untilTicks)
+    {
+        // A waiter is a caller like any other, so the files need not wait for its end.
+        _ = waiters.Stop(0);
+        return threads.Stop(untilTicks);
+    }
+
+    private void PostWaiter(Action read)
+    {
+        try
+        {
+            waiters.Post(read);
+        }
+        catch (ObjectDisposedException)
+        {
+            // The store was closed, or its records were replaced. The read finds out which.
+            read();
+        }
+    }
 
     /// <summary>Of a file that is gone or too short, what is found is not intact.</summary>
     private bool Read(long address, ref FoundRecord found, bool mayWait)

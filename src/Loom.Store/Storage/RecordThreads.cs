@@ -3,7 +3,7 @@ namespace Loom.Store.Storage;
 /// <summary>
 /// A few threads for blocking file work, started when first needed. Requests are done in order when there is one
 /// thread.
-/// The queue is bounded by its users: 64 reads for each thread that waits, and the pages that fit into the log's memory.
+/// The queue is bounded by its users: 64 reads for each thread that waits, one for each asynchronous read, and the pages that fit into the log's memory.
 /// </summary>
 internal sealed class RecordThreads(string name, int limit, RecordErrors errors)
 {

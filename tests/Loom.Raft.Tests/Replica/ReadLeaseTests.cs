@@ -2,7 +2,6 @@ using Loom.Raft.Consensus;
 using Loom.Raft.Model;
 using Loom.Raft.Proposals;
 using Loom.Raft.Replica;
-using Loom.TestSupport;
 using NUnit.Framework;
 
 namespace Loom.Raft.Tests.Replica;
@@ -275,7 +274,6 @@ public sealed class ReadLeaseTests
     }
 
     [Test]
-    [Category(Tier.Slow)]
     public void A_holder_whose_applier_pauses_keeps_a_bounded_number_of_bytes_and_waits_for_the_rest()
     {
         StartWith(options => options with { MaxApplyBytes = 64 });

@@ -1,6 +1,5 @@
 using CsCheck;
 using Loom.Raft.Snapshots;
-using Loom.Raft.Transport;
 using Loom.TestSupport;
 using NUnit.Framework;
 
