@@ -48,10 +48,13 @@ internal static class AttemptFailure
                 or LoomErrorCode.Failed
                 or LoomErrorCode.Corruption;
 
-    /// <summary>The server stops or was removed, or the connection to it has broken.</summary>
+    /// <summary>The server stops or was removed, or the connection to it has broken, or the client has closed that.</summary>
     public static bool IsServerGone(LoomException error) =>
         error.Code == LoomErrorCode.Stopped
-        || error.InnerException is ObjectDisposedException or RpcException { Status.DebugException: not null };
+        || error.InnerException
+            is ObjectDisposedException
+                or RpcException { Status.DebugException: not null }
+                or RpcException { StatusCode: StatusCode.Cancelled };
 
     /// <summary>A response without the store's trailers, as etcd gives it. Only some statuses say that nothing was applied.</summary>
     private static LoomException? RefusalOf(RpcException failure)

@@ -108,7 +108,12 @@ internal sealed class Credentials(string? token, string? user = null, string? pa
         }
         catch (LoomException refusal)
         {
-            throw call.Fail(refusal);
+            // A login whose response is lost says nothing of the write that it comes before.
+            throw call.Fail(
+                refusal.Outcome == WriteOutcome.Unknown
+                    ? new LoomException(refusal.Code, refusal.Text, WriteOutcome.NotApplied, refusal.InnerException)
+                    : refusal
+            );
         }
         catch (OperationCanceledException)
         {

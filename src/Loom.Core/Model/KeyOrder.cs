@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Loom.Store.Model;
 
 /// <summary>
@@ -17,12 +19,12 @@ internal sealed class KeyOrder
     /// <summary>Some single key has a turn. It takes no lock.</summary>
     public bool HasKeys => hasKeys;
 
-    /// <summary>This single key has a turn.</summary>
-    public bool Has(KeyRange key)
+    /// <summary>How many turns this single key has.</summary>
+    public int CountOf(KeyRange key)
     {
         lock (gate)
         {
-            return keys.ContainsKey(key);
+            return keys.GetValueOrDefault(key)?.Line.Value ?? 0;
         }
     }
 
@@ -30,14 +32,15 @@ internal sealed class KeyOrder
     public Turn Join(List<KeyRange> written)
     {
         Turn turn = new(this, written);
-        List<Task>? earlier = null;
+        List<Turn>? earlier = null;
         lock (gate)
         {
             foreach (KeyRange own in written)
             {
                 if (own.IsSingle && keys.TryGetValue(own, out Turn? same))
                 {
-                    (earlier ??= []).Add(same.Ended);
+                    (earlier ??= []).Add(same);
+                    turn.Line = same.Line;
                 }
 
                 AddOverlapping(own, ranges, ref earlier);
@@ -49,19 +52,24 @@ internal sealed class KeyOrder
 
             written.ForEach(own => TurnsOf(own)[own] = turn);
             hasKeys = keys.Count > 0;
+            turn.Line.Value++;
+            if (earlier is not null)
+            {
+                turn.Earlier = Task.WhenAll(earlier.Select(other => other.Passed));
+                turn.EarlierEnded = Task.WhenAll(earlier.Select(other => other.Ended));
+            }
         }
 
-        turn.Earlier = earlier is null ? Task.CompletedTask : Task.WhenAll(earlier);
         return turn;
     }
 
-    private static void AddOverlapping(KeyRange own, Dictionary<KeyRange, Turn> others, ref List<Task>? earlier)
+    private static void AddOverlapping(KeyRange own, Dictionary<KeyRange, Turn> others, ref List<Turn>? earlier)
     {
         foreach ((KeyRange other, Turn turn) in others)
         {
             if (own.Contains(other.Start.Span) || other.Contains(own.Start.Span))
             {
-                (earlier ??= []).Add(turn.Ended);
+                (earlier ??= []).Add(turn);
             }
         }
     }
@@ -72,21 +80,31 @@ internal sealed class KeyOrder
     internal sealed class Turn(KeyOrder order, List<KeyRange> written) : IDisposable
     {
         // Made only if a later write waits. Guarded by the gate.
+        private TaskCompletionSource? passed;
         private TaskCompletionSource? ended;
 
         private bool hasPassed;
 
+        /// <summary>Completes when this write may be sent.</summary>
         public Task Earlier { get; set; } = Task.CompletedTask;
 
-        public Task Ended =>
-            hasPassed ? Task.CompletedTask : (ended ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        /// <summary>Completes when a read would see the earlier writes, and none of them is sent again.</summary>
+        public Task EarlierEnded { get; set; } = Task.CompletedTask;
+
+        /// <summary>Counts the turns of the key. Guarded by the gate.</summary>
+        public StrongBox<int> Line { get; set; } = new();
+
+        public Task Passed =>
+            hasPassed ? Task.CompletedTask : (passed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+
+        public Task Ended => (ended ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
         /// <summary>Lets later writes start before this one has ended. <see cref="Earlier"/> must be complete.</summary>
         public void Pass()
         {
             lock (order.gate)
             {
-                ended?.TrySetResult();
+                passed?.TrySetResult();
                 hasPassed = true;
             }
         }
@@ -103,10 +121,10 @@ internal sealed class KeyOrder
 
         public void Dispose()
         {
-            if (!Earlier.IsCompleted)
+            if (!EarlierEnded.IsCompleted)
             {
-                // Its caller has given up. Later writes know only this turn, and must still wait for the earlier ones.
-                _ = Earlier.ContinueWith(_ => Dispose(), TaskScheduler.Default);
+                // Later writes know only this turn, and must still wait for the earlier ones.
+                _ = EarlierEnded.ContinueWith(_ => Dispose(), TaskScheduler.Default);
                 return;
             }
 
@@ -118,6 +136,8 @@ internal sealed class KeyOrder
                 }
 
                 order.hasKeys = order.keys.Count > 0;
+                Line.Value--;
+                passed?.TrySetResult();
                 ended?.TrySetResult();
             }
         }

@@ -34,6 +34,20 @@ internal sealed class Attempts(ILoomStore store, TimeSpan timeout, CancellationT
         return waited;
     }
 
+    /// <summary>Waits for the earlier writes of a key.</summary>
+    /// <exception cref="LoomException">Overloaded: the timeout has run out.</exception>
+    public async ValueTask FollowAsync(string key, Task earlier)
+    {
+        try
+        {
+            await earlier.WaitAsync(Left, ct).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            throw TypedErrors.NoTurn(key);
+        }
+    }
+
     public async ValueTask RefreshAsync()
     {
         await store.ReadBarrierAsync(ct).ConfigureAwait(false);

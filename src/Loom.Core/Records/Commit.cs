@@ -35,26 +35,27 @@ internal sealed class Commit
     /// <summary>A key that was read, for a message.</summary>
     public string Subject => KeyText.Of(reads.Conditions[0].Range.Start);
 
-    /// <summary>The single keys that it puts or deletes.</summary>
-    public List<ReadOnlyMemory<byte>> WrittenKeys()
+    /// <summary>What it may put or delete, in either branch.</summary>
+    public List<KeyRange> Written()
     {
-        List<ReadOnlyMemory<byte>> keys = new(own.Success.Count);
-        AddWritten(own, keys);
-        return keys;
+        List<KeyRange> written = new(own.Success.Count);
+        AddWritten(own.Success, written);
+        AddWritten(own.Failure, written);
+        return written;
     }
 
     /// <summary>
     /// The keys and ranges that it both reads and writes. Two commits that share one would conflict, so they take
     /// turns. All callers take them in this order, so none waits in a circle.
     /// </summary>
-    public List<string> Turns(List<ReadOnlyMemory<byte>> written)
+    public List<string> Turns(List<KeyRange> written)
     {
         List<string> turns = new(1);
         foreach (Compare read in reads.Conditions)
         {
-            foreach (ReadOnlyMemory<byte> key in written)
+            foreach (KeyRange key in written)
             {
-                if (read.Range.Contains(key.Span))
+                if (key.IsSingle && read.Range.Contains(key.Start.Span))
                 {
                     turns.Add(KeyText.Of(read.Range.Start));
                     break;
@@ -98,20 +99,21 @@ internal sealed class Commit
     public bool IsConflict(LoomException refusal) =>
         refusal.Code == LoomErrorCode.Conflict && !isPlain && reads.Count > 0;
 
-    private static void AddWritten(Transaction transaction, List<ReadOnlyMemory<byte>> keys)
+    private static void AddWritten(IReadOnlyList<Operation> branch, List<KeyRange> written)
     {
-        for (int i = 0; i < transaction.Success.Count; i++)
+        for (int i = 0; i < branch.Count; i++)
         {
-            switch (transaction.Success[i])
+            switch (branch[i])
             {
                 case PutOperation put:
-                    keys.Add(put.Key);
+                    written.Add(KeyRange.Single(put.Key));
                     break;
-                case DeleteOperation { Range.IsSingle: true } delete:
-                    keys.Add(delete.Range.Start);
+                case DeleteOperation delete:
+                    written.Add(delete.Range);
                     break;
                 case NestedOperation nested:
-                    AddWritten(nested.Transaction, keys);
+                    AddWritten(nested.Transaction.Success, written);
+                    AddWritten(nested.Transaction.Failure, written);
                     break;
             }
         }

@@ -1,3 +1,4 @@
+using Loom.Store.Model;
 using Loom.Store.Transactions;
 
 namespace Loom.Store.Records;
@@ -19,6 +20,9 @@ internal readonly record struct CommitLoop(
     /// <summary>The key that the function changes, if the caller knows it. The call then queues before its first run.</summary>
     public string? Key { get; init; }
 
+    /// <summary>The caller's place among the writes of <see cref="Key"/>. Null: the call takes one.</summary>
+    public KeyOrder.Turn? Turn { get; init; }
+
     /// <summary>The caller has passed a read barrier that is new enough. A run that writes nothing then needs no check.</summary>
     public bool IsFresh { get; init; }
 
@@ -29,8 +33,10 @@ internal readonly record struct CommitLoop(
         ArgumentNullException.ThrowIfNull(function);
         using Attempts attempts = new(Store, Timeout, ct) { IsFresh = IsFresh };
         bool hasTurns = Key is not null;
+        using KeyOrder.Turn? taken = Key is not null && Turn is null ? WriteOrder.Of(Store).Join(Key) : null;
         if (Key is not null)
         {
+            await attempts.FollowAsync(Key, (Turn ?? taken)!.EarlierEnded).ConfigureAwait(false);
             await attempts.QueueAsync(Key).ConfigureAwait(false);
         }
 
@@ -167,7 +173,7 @@ internal readonly record struct CommitLoop(
         CancellationToken ct
     )
     {
-        List<ReadOnlyMemory<byte>> written = commit.WrittenKeys();
+        List<KeyRange> written = commit.Written();
         await WriteOrder.Of(store).WaitAsync(written, ct).ConfigureAwait(false);
         bool waited = false;
         foreach (string key in commit.Turns(written))

@@ -11,33 +11,26 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
 
     private CommitLoop Loop => writer.Loop with { Timeout = map.Timeout };
 
-    public ValueTask<Revision> PutAsync(string id, TValue value, long lease, CancellationToken ct)
+    public async ValueTask<Revision> PutAsync(string id, TValue value, long lease, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        return writer.Order.SendAsync(map.RecordPrefix + id, () => PutNowAsync(id, next, lease, ct), ct);
+        using KeyOrder.Turn turn = Join(id);
+        return await PutAsync(turn, id, next, lease, ct).ConfigureAwait(false);
     }
 
     public async ValueTask<Revision> PutAsync(string id, TValue value, TimeSpan timeToLive, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        string key = map.RecordPrefix + id;
-        using KeyOrder.Turn turn = writer.Order.Join(key);
+        using KeyOrder.Turn turn = Join(id);
         return await SharedLeases
-            .WriteAsync(
-                writer.Store,
-                map.Name,
-                timeToLive,
-                lease => WriteOrder.SendAsync(turn, key, () => PutNowAsync(id, next, lease, ct), ct),
-                ct
-            )
+            .WriteAsync(writer.Store, map.Name, timeToLive, lease => PutAsync(turn, id, next, lease, ct), ct)
             .ConfigureAwait(false);
     }
 
     public async ValueTask<Revision?> TryPutAsync(string id, TValue value, Revision expected, CancellationToken ct)
     {
         NewRecord next = map.Prepare(id, value);
-        await writer.Order.WaitAsync(map.RecordPrefix + id, ct).ConfigureAwait(false);
-        (long old, Revision at) = await ReplaceAsync(id, next, 0, expected, ct).ConfigureAwait(false);
+        (long old, Revision at) = await ReplaceAsync(null, id, next, 0, expected, ct).ConfigureAwait(false);
         return old == expected.Number ? at : null;
     }
 
@@ -45,7 +38,6 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     {
         ArgumentNullException.ThrowIfNull(update);
         TValue? next = default;
-        await writer.Order.WaitAsync(map.RecordPrefix + id, ct).ConfigureAwait(false);
         await (Loop with { Key = map.RecordPrefix + id }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
         return next;
 
@@ -56,8 +48,26 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
     }
 
-    public ValueTask<bool> DeleteAsync(string id, CancellationToken ct) =>
-        writer.Order.SendAsync(map.RecordPrefix + id, () => DeleteNowAsync(id, ct), ct);
+    public async ValueTask<bool> DeleteAsync(string id, CancellationToken ct)
+    {
+        using KeyOrder.Turn turn = Join(id);
+        if (IsBlind)
+        {
+            Transaction delete = new([Missing(map.CheckedKey), Exists(map.KeyOf(id))], [map.WriteOf(id, null, 0)], []);
+            if ((await SendBlindAsync(turn, id, delete, ct).ConfigureAwait(false)).Succeeded)
+            {
+                return true;
+            }
+
+            // This store has applied the attempt, and a definition is never deleted. Without one, the record was missing.
+            if (await writer.Store.GetAsync(map.DefinitionKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
+            {
+                return false;
+            }
+        }
+
+        return (await ReplaceAsync(turn, id, null, 0, null, ct).ConfigureAwait(false)).Old != 0;
+    }
 
     /// <summary>Changes the definition of the map. The decision is empty if there is nothing to write.</summary>
     public async ValueTask DefineAsync(
@@ -78,12 +88,31 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
         }
     }
 
-    private async ValueTask<Revision> PutNowAsync(string id, NewRecord next, long lease, CancellationToken ct)
+    private KeyOrder.Turn Join(string id) => writer.Order.Join(map.RecordPrefix + id);
+
+    /// <summary>
+    /// Later blind writes need not wait for the response. If this one finds a definition, so do they, and then each waits
+    /// for the end of the one before it.
+    /// </summary>
+    private ValueTask<TransactionResult> SendBlindAsync(
+        KeyOrder.Turn turn,
+        string id,
+        Transaction write,
+        CancellationToken ct
+    ) => WriteOrder.SendAsync(turn, map.RecordPrefix + id, () => writer.TransactAsync(write, ct), ct);
+
+    private async ValueTask<Revision> PutAsync(
+        KeyOrder.Turn turn,
+        string id,
+        NewRecord next,
+        long lease,
+        CancellationToken ct
+    )
     {
         if (IsBlind)
         {
             Transaction put = new([Missing(map.CheckedKey)], [map.WriteOf(id, next, lease)], []);
-            if (await writer.TransactAsync(put, ct).ConfigureAwait(false) is { Succeeded: true } result)
+            if (await SendBlindAsync(turn, id, put, ct).ConfigureAwait(false) is { Succeeded: true } result)
             {
                 return result.Revision;
             }
@@ -91,32 +120,13 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
             map.WasChecked = true;
         }
 
-        return (await ReplaceAsync(id, next, lease, null, ct).ConfigureAwait(false)).At;
-    }
-
-    private async ValueTask<bool> DeleteNowAsync(string id, CancellationToken ct)
-    {
-        if (IsBlind)
-        {
-            Transaction delete = new([Missing(map.CheckedKey), Exists(map.KeyOf(id))], [map.WriteOf(id, null, 0)], []);
-            if ((await writer.TransactAsync(delete, ct).ConfigureAwait(false)).Succeeded)
-            {
-                return true;
-            }
-
-            // This store has applied the attempt, and a definition is never deleted. Without one, the record was missing.
-            if (await writer.Store.GetAsync(map.DefinitionKey, ReadConsistency.Local, ct).ConfigureAwait(false) is null)
-            {
-                return false;
-            }
-        }
-
-        return (await ReplaceAsync(id, null, 0, null, ct).ConfigureAwait(false)).Old != 0;
+        return (await ReplaceAsync(turn, id, next, lease, null, ct).ConfigureAwait(false)).At;
     }
 
     /// <summary>Puts or deletes a record with its index entries, unless it has another revision than the expected one.</summary>
     /// <returns>The revision that the record had (0: it was missing), and that of the write.</returns>
     private async ValueTask<(long Old, Revision At)> ReplaceAsync(
+        KeyOrder.Turn? turn,
         string id,
         NewRecord? next,
         long lease,
@@ -125,7 +135,7 @@ internal sealed class MapWriter<TKey, TValue>(MapLayout<TKey, TValue> map, Write
     )
     {
         long old = 0;
-        TransactionResult result = await (Loop with { Key = map.RecordPrefix + id })
+        TransactionResult result = await (Loop with { Key = map.RecordPrefix + id, Turn = turn })
             .RunAsync(ReplaceInAsync, ct)
             .ConfigureAwait(false);
         return (old, result.Revision);

@@ -126,7 +126,6 @@ internal static class PlainRecords
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(update);
         T? next = default;
-        await writer.Order.WaitAsync(key, ct).ConfigureAwait(false);
         await (writer.Loop with { Key = key }).RunAsync(UpdateInAsync, ct).ConfigureAwait(false);
         return next;
 

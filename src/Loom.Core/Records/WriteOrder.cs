@@ -6,7 +6,8 @@ namespace Loom.Store.Records;
 
 /// <summary>
 /// Sends the typed writes of one process to a key in the order of their calls. A write that first needs a lease takes
-/// a turn, and later writes of its key wait until it is sent. The store's timeout for the lease bounds that wait.
+/// a turn, and later writes of its key wait until it is sent. A write that reads first keeps its turn until it
+/// has ended, because it may be sent again. The timeouts of the earlier writes bound each wait.
 /// </summary>
 internal sealed class WriteOrder
 {
@@ -38,23 +39,28 @@ internal sealed class WriteOrder
 
     /// <summary>Starts a write that needs no lease first, at once unless an earlier write of its key is waiting.</summary>
     public ValueTask<T> SendAsync<T>(string key, Func<ValueTask<T>> write, CancellationToken ct) =>
-        order.HasKeys && order.Has(RangeOf(key)) ? SendOnceAsync(key, write, ct) : write();
-
-    /// <summary>Waits until the earlier writes of the key are sent.</summary>
-    public ValueTask<bool> WaitAsync(string key, CancellationToken ct) =>
-        SendAsync(key, static () => new ValueTask<bool>(true), ct);
+        order.HasKeys && order.CountOf(RangeOf(key)) > 0 ? SendOnceAsync(key, write, ct) : write();
 
     /// <summary>Waits until the earlier writes of these keys are sent.</summary>
-    public async ValueTask WaitAsync(List<ReadOnlyMemory<byte>> keys, CancellationToken ct)
+    public async ValueTask WaitAsync(List<KeyRange> written, CancellationToken ct)
     {
-        for (int i = 0; order.HasKeys && i < keys.Count; i++)
+        if (order.HasKeys && written.Exists(own => !own.IsSingle || order.CountOf(own) > 0))
         {
-            await WaitAsync(KeyText.Of(keys[i]), ct).ConfigureAwait(false);
+            using KeyOrder.Turn turn = order.Join(written);
+            await turn.Earlier.WaitAsync(ct).ConfigureAwait(false);
+            turn.Pass();
         }
     }
 
     /// <summary>A turn behind the earlier writes of the key. The caller disposes of it when its write has ended.</summary>
-    public KeyOrder.Turn Join(string key) => order.Join([RangeOf(key)]);
+    /// <exception cref="LoomException">Overloaded: the key has too many turns.</exception>
+    public KeyOrder.Turn Join(string key)
+    {
+        KeyRange own = RangeOf(key);
+        return order.CountOf(own) < KeyedLock.MaxCallers
+            ? order.Join([own])
+            : throw TypedErrors.QueueFull(key, KeyedLock.MaxCallers);
+    }
 
     private static KeyRange RangeOf(string key) => KeyRange.Single(Encoding.UTF8.GetBytes(key));
 

@@ -3,7 +3,15 @@ namespace Loom.Store.Records;
 /// <summary>Where typed writes go: to the store, or through a fence on it. Reads and leases need no fence.</summary>
 internal readonly record struct Writer(ILoomStore Store, ILoomKeys Keys)
 {
-    public WriteOrder Order => WriteOrder.Of(Store);
+    /// <summary>Inside the function of an update, a write would wait for that update. So it is refused here.</summary>
+    public WriteOrder Order
+    {
+        get
+        {
+            TransactionReads.ThrowIfInside(Store);
+            return WriteOrder.Of(Store);
+        }
+    }
 
     public CommitLoop Loop =>
         new(Store, Keys is FencedStore fence ? (built, ct) => fence.TransactAsync(built, null, ct) : null);

@@ -168,9 +168,16 @@ internal sealed class CommandLineOptions
         CancellationToken cancellationToken
     )
     {
+        IReadOnlyList<string> endpoints = Endpoints.Parse(to.Endpoints ?? Endpoints.Default);
+        ClientTls tls = ClientTls.Of(to.Cacert ?? "", to.Cert ?? "", to.Key ?? "", to.InsecureSkipTlsVerify == true);
+        if (!string.IsNullOrEmpty(to.User))
+        {
+            Endpoints.RequireTlsOfAllOrNone(endpoints, tls.IsAsked);
+        }
+
         return new CommandClient(
-            Endpoints.Parse(to.Endpoints ?? Endpoints.Default),
-            ClientTls.Of(to.Cacert ?? "", to.Cert ?? "", to.Key ?? "", to.InsecureSkipTlsVerify == true),
+            endpoints,
+            tls,
             Login.Of(to.User ?? "", to.Password ?? "", context.AskSecret),
             limit,
             cancellationToken

@@ -14,9 +14,12 @@ namespace Loom.Server.Cli;
 /// </summary>
 internal static class LoomCommandLine
 {
-    /// <summary>etcdctl's commands that <c>loom</c> lacks under that name, and what does their work.</summary>
-    private static readonly Dictionary<string, string> OfEtcdctl = new()
+    /// <summary>Words of etcdctl and other tools that <c>loom</c> lacks, and what does their work.</summary>
+    private static readonly Dictionary<string, string> OfOtherTools = new()
     {
+        ["set"] = "use: loom put",
+        ["delete"] = "use: loom del",
+        ["rm"] = "use: loom del",
         ["endpoint"] = "use: loom status",
         ["snapshot"] = "use: loom backup save, or: loom backup restore",
         ["move-leader"] = "use: loom member transfer-leadership",
@@ -40,7 +43,11 @@ internal static class LoomCommandLine
         }
 
         ParseResult parsed = root.Parse(WithHelpLast([.. arguments]));
-        if (parsed.Action is ParseErrorAction || OptionAsArgument(parsed) is not null)
+        if (
+            parsed.Action is ParseErrorAction
+            || OptionAsArgument(parsed) is not null
+            || UnknownCommand(parsed) is not null
+        )
         {
             WriteUsageError(context.Error, parsed);
             return ExitCode.Usage;
@@ -89,8 +96,10 @@ internal static class LoomCommandLine
     /// <summary>One line with the word that was not understood, one with the nearest that would be.</summary>
     private static void WriteUsageError(TextWriter error, ParseResult parsed)
     {
-        Command command = parsed.CommandResult.Command;
-        string? unknown = OptionAsArgument(parsed)
+        string? first = UnknownCommand(parsed);
+        Command command = first is null ? parsed.CommandResult.Command : parsed.RootCommandResult.Command;
+        string? unknown = first
+            ?? OptionAsArgument(parsed)
             ?? (parsed.UnmatchedTokens.Count > 0 ? parsed.UnmatchedTokens[0] : null);
         if (unknown is null)
         {
@@ -114,18 +123,23 @@ internal static class LoomCommandLine
             isOption ? $"unknown option {unknown}"
             : command is { Subcommands.Count: > 0, Action: null } ? $"unknown command '{unknown}'"
             : $"'{unknown}' is one argument too many";
-        if (command is RootCommand && OfEtcdctl.TryGetValue(unknown, out string? instead))
+        if (command is RootCommand && OfOtherTools.TryGetValue(unknown, out string? instead))
         {
             ErrorText.Write(error, what, instead);
             return;
         }
 
-        ErrorText.Write(
-            error,
-            what,
-            near is null ? $"loom {Path(parsed.CommandResult)}--help shows the usage" : $"did you mean {near}?"
-        );
+        near = unknown is ['-', 'w', ..] || unknown.StartsWith("--write-out", StringComparison.Ordinal) ? "-o" : near;
+        string path = first is null ? Path(parsed.CommandResult) : "";
+        ErrorText.Write(error, what, near is null ? $"loom {path}--help shows the usage" : $"did you mean {near}?");
     }
+
+    /// <summary>The parser passes over an unknown first word if a command follows it, or <c>--help</c>.</summary>
+    private static string? UnknownCommand(ParseResult parsed) =>
+        parsed.UnmatchedTokens is [[not '-', ..] word, ..]
+        && parsed.Tokens.TakeWhile(token => token.Type != TokenType.Command).Any(token => token.Value == word)
+            ? word
+            : null;
 
     /// <summary>
     /// A misspelt option is taken for an argument that is still open: <c>get a --prefx</c> would read up to the key
@@ -142,7 +156,8 @@ internal static class LoomCommandLine
         return parsed
             .Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
             .FirstOrDefault(token =>
-                token is { Type: TokenType.Argument, Value: ['-', '-', _, ..] } && arguments.Contains(token)
+                token is { Type: TokenType.Argument, Value: ['-', '-', _, ..] or ['-', >= 'a' and <= 'z', ..] }
+                && arguments.Contains(token)
             )
             ?.Value;
     }

@@ -45,7 +45,9 @@ internal static class ServeCommand
             if (sources.CheckAsked)
             {
                 new NodeHost(settings, open, error).Check();
-                output.WriteLine("The settings and their certificates can be used. Nothing was started.");
+                output.WriteLine(
+                    "The settings and their certificates can be used. Nothing was started, so the ports and the data directory were not tried."
+                );
                 return ExitCode.Ok;
             }
         }

@@ -111,7 +111,10 @@ internal sealed class DemoCluster(IReadOnlyList<DemoNode> nodes, IReadOnlyList<i
             {
                 if (!node.IsRunning || DateTime.UtcNow > until)
                 {
-                    throw new DemoException($"{node.Name} did not start: {node.LastOutput()}");
+                    string problem = node.IsRunning
+                        ? "has no leader after 60 s. Run the demo again when the machine is less busy. Its log ends so"
+                        : "did not start";
+                    throw new DemoException($"{node.Name} {problem}: {node.LastOutput()}");
                 }
 
                 await Task.Delay(50, token);

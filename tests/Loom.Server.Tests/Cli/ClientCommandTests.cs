@@ -229,6 +229,10 @@ internal sealed class ClientCommandTests
         Assert.That(error, Does.StartWith("error LOOM1006: ").And.Contains("Split the value"));
     }
 
+    [TestCase("del a -w=json", "error: unknown option -w=json\nhint: did you mean -o?\n")]
+    [TestCase("endpoint status", "error: unknown command 'endpoint'\nhint: use: loom status\n")]
+    [TestCase("stauts --help", "error: unknown command 'stauts'\nhint: did you mean status?\n")]
+    [TestCase("set a b", "error: unknown command 'set'\nhint: use: loom put\n")]
     [TestCase("put a --lese=1 x", "error: unknown option --lese=1\nhint: did you mean --lease?\n")]
     [TestCase("gte a", "error: unknown command 'gte'\nhint: did you mean get?\n")]
     [TestCase(

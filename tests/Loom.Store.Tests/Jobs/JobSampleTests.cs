@@ -119,12 +119,12 @@ internal sealed class JobSampleTests
         {
             Item? apple = await t.GetAsync<Item>("stock/apple"); // if it changes before the commit, this runs again
             t.Put("stock/apple", apple! with { Count = apple.Count - 1 });
-            store.Jobs("mail").Enqueue(t, "ann@example.com"); // both or neither; a worker in any datacenter sends it
+            store.Jobs("mail").Enqueue(t, new Mail("ann@example.com")); // both or neither; a worker in any datacenter sends it
         });
         // end
 
         await using JobWorker worker = store.Jobs("mail").OpenWorker();
-        Assert.That((await worker.NextAsync()).GetPayload<string>(), Is.EqualTo("ann@example.com"));
+        Assert.That((await worker.NextAsync()).GetPayload<Mail>()!.To, Is.EqualTo("ann@example.com"));
         Assert.That(store.Get<Item>("stock/apple")!.Count, Is.EqualTo(9));
     }
 
@@ -190,6 +190,8 @@ internal sealed class JobSampleTests
     }
 
     private sealed record Item(string Name, int Count);
+
+    private sealed record Mail(string To);
 
     private sealed record CreateNetwork(string Cluster);
 

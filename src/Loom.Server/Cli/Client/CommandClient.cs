@@ -85,8 +85,8 @@ internal sealed class CommandClient : IAsyncDisposable
         RunAsync(_ => CallAsync(CallKind.Read, rpc, timeout), write: false);
 
     /// <summary>Any RPC that must not be applied twice.</summary>
-    public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc) =>
-        RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null), write: true);
+    public Task<T> WriteAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> rpc, bool isDryRun = false) =>
+        isDryRun ? ReadAsync(rpc) : RunAsync(_ => CallAsync(CallKind.PlainWrite, rpc, null), write: true);
 
     public Task<RangeResult> RangeAsync(RangeQuery query, ReadConsistency? consistency = null) =>
         ReadAsync(store => store.RangeAsync(query, consistency ?? ReadConsistency.Linearizable, interrupted));

@@ -21,6 +21,24 @@ internal static class Endpoints
             : parts;
     }
 
+    /// <summary>A command goes on to the next endpoint if one fails, also if its certificate is wrong.</summary>
+    /// <exception cref="CommandException">The user wants TLS, and a password would go to an endpoint without it.</exception>
+    public static void RequireTlsOfAllOrNone(IReadOnlyList<string> endpoints, bool hasTlsOptions)
+    {
+        if (
+            endpoints.FirstOrDefault(one => Has(one, "http")) is { } plain
+            && (hasTlsOptions || endpoints.Any(one => Has(one, "https")))
+        )
+        {
+            throw CommandException.Usage(
+                $"TLS is asked for, and the password would go to {plain} without it. Nothing was sent",
+                "write https:// before each endpoint"
+            );
+        }
+
+        bool Has(string endpoint, string scheme) => ClientSettings.UrlOf(endpoint, hasTlsOptions)?.Scheme == scheme;
+    }
+
     /// <summary>The URL of an endpoint. One without a scheme is https if any option of TLS is given.</summary>
     public static string Address(string endpoint, bool hasTlsOptions) =>
         endpoint.Contains("://", StringComparison.Ordinal)

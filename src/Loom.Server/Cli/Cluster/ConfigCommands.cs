@@ -90,7 +90,8 @@ internal static class ConfigCommands
                 DryRun = parsed.GetValue(dryRun),
             };
             ChangeSettingResponse change = await session.Client.WriteAsync(
-                (invoker, call) => new ClusterService(invoker).ChangeSettingAsync(request, call)
+                (invoker, call) => new ClusterService(invoker).ChangeSettingAsync(request, call),
+                request.DryRun
             );
             session.Data.LineOrJson(
                 $"{request.Name}: '{change.Before}' -> '{change.After}'. {change.Effect}",

@@ -67,7 +67,8 @@ internal sealed class MemberChangeCommand
             }
 
             ChangeMembersResponse response = await session.Client.WriteAsync(
-                (invoker, call) => new ClusterService(invoker).ChangeMembersAsync(request, call)
+                (invoker, call) => new ClusterService(invoker).ChangeMembersAsync(request, call),
+                request.DryRun
             );
             MemberReport after = ReportJson.Read(response.Report) ?? throw Unreadable(request);
             MemberTable.Write(session.Data, after.Members);
