@@ -55,6 +55,7 @@ internal sealed class KeptAliveTests
             ];
         }
 
-        Assert.That(timers, Has.Length.EqualTo(1).And.Some.StartsWith(KeepAliveTimer));
+        // The file is no snapshot: while other tests connect, it may have a row twice.
+        Assert.That(timers, Has.Some.StartsWith(KeepAliveTimer));
     }
 }
