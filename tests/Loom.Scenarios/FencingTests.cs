@@ -109,8 +109,11 @@ public sealed class FencingTests
             HolderProcess stopped = scene.Named(first.Holder);
             stopped.Pause();
             Write second = await scene.WritesAsync(Some, write => write.Token > first.Token);
+
+            // The holder writes only once or twice more, so the wait begins before it can.
+            Task late = scene.WritesAsync(1, write => write.Token == first.Token && write.Revision > second.Revision);
             stopped.Resume();
-            await scene.WritesAsync(1, write => write.Token == first.Token && write.Revision > second.Revision);
+            await late;
             Assert.That(scene.RequireOrder, Throws.InstanceOf<AssertionException>());
         });
     }

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Options;
 namespace Loom.AspNetCore.Hosting;
 
 /// <summary>
-/// The log without one error that is none. When a call passes its deadline, gRPC completes the response itself. A method
+/// The log without two errors that are none. When a call passes its deadline, gRPC completes the response itself. A method
 /// that ends in the same moment then writes to a completed response, and gRPC logs Kestrel's refusal with its stack. The
 /// client has been told "deadline exceeded", and nothing is wrong with the node. gRPC looks at the deadline before it
-/// writes, but not while it does.
+/// writes, but not while it does. And a client that cancels a call resets its stream, which gRPC logs if it is reading.
 /// </summary>
 /// <remarks>
 /// Only this category is looked at, and only what Kestrel itself refuses there: an error of a service is of another
@@ -16,6 +16,7 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
 {
     private const string Category = "Grpc.AspNetCore.Server.ServerCallHandler";
     private const string Kestrel = "Microsoft.AspNetCore.Server.Kestrel.Core";
+    private const string Reset = "The client reset the request stream.";
 
     /// <summary>Makes it the factory of a host.</summary>
     public static void Use(IServiceCollection services) =>
@@ -49,7 +50,7 @@ internal sealed class CallLog(ILoggerFactory inner) : ILoggerFactory
             Func<TState, Exception?, string> formatter
         )
         {
-            if (exception is not InvalidOperationException { Source: Kestrel })
+            if (exception is not (InvalidOperationException { Source: Kestrel } or IOException { Message: Reset }))
             {
                 inner.Log(logLevel, eventId, state, exception, formatter);
             }

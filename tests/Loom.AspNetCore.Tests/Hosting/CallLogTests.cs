@@ -1,6 +1,10 @@
+using System.IO.Pipelines;
+using System.Net;
 using Loom.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -49,6 +53,56 @@ internal sealed class CallLogTests
         calls.LogError(new InvalidOperationException("a service's own"), "own");
         calls.LogError("plain");
         Assert.That(lines.Errors, Is.EqualTo((string[])["own", "plain"]));
+    }
+
+    /// <summary>Method: cancel a request of HTTP/2 while the server reads its body, and log the error as gRPC logs it.</summary>
+    [Test]
+    public async Task A_stream_that_the_client_resets_is_not_logged()
+    {
+        Lines lines = new();
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders().AddProvider(lines);
+        builder.WebHost.ConfigureKestrel(kestrel =>
+            kestrel.Listen(IPAddress.Loopback, 0, port => port.Protocols = HttpProtocols.Http2)
+        );
+        CallLog.Use(builder.Services);
+        await using WebApplication application = builder.Build();
+        using CancellationTokenSource cancel = new();
+        TaskCompletionSource<Exception> reset = new();
+        application.MapPost("/", async (HttpContext context) =>
+        {
+            try
+            {
+                await cancel.CancelAsync();
+                while (true)
+                {
+                    context.Request.BodyReader.AdvanceTo((await context.Request.BodyReader.ReadAsync()).Buffer.End);
+                }
+            }
+            catch (IOException exception)
+            {
+                reset.SetResult(exception);
+            }
+        });
+        await application.StartAsync();
+        using HttpClient http = new()
+        {
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        Pipe endless = new();
+        await endless.Writer.WriteAsync(new byte[60_000]);
+        using StreamContent body = new(endless.Reader.AsStream());
+        Assert.CatchAsync<OperationCanceledException>(() =>
+            http.PostAsync(new Uri(application.Urls.Single()), body, cancel.Token)
+        );
+
+        ILogger calls = application
+            .Services.GetRequiredService<ILoggerFactory>()
+            .CreateLogger("Grpc.AspNetCore.Server.ServerCallHandler");
+        calls.LogError(await reset.Task.WaitAsync(TimeSpan.FromMinutes(1)), "reset");
+        calls.LogError(new IOException("a service's own"), "own");
+        Assert.That(lines.Errors, Is.EqualTo((string[])["own"]));
     }
 
     private sealed class Lines : ILoggerProvider, ILogger
