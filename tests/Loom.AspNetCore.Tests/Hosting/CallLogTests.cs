@@ -93,7 +93,7 @@ internal sealed class CallLogTests
         Pipe endless = new();
         await endless.Writer.WriteAsync(new byte[60_000]);
         using StreamContent body = new(endless.Reader.AsStream());
-        Assert.CatchAsync<OperationCanceledException>(() =>
+        await Assert.CatchAsync<OperationCanceledException>(() =>
             http.PostAsync(new Uri(application.Urls.Single()), body, cancel.Token)
         );
 
